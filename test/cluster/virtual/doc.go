@@ -6,7 +6,7 @@
 // A seed repeats the faults, but not the scheduling. PANDO_TEST_SEED is the first seed, and -lives says
 // how many follow:
 //
-//	go test ./test/cluster/virtual -run Lives -lives 200
+//	go test -tags long ./test/cluster/virtual -run Lives -lives 200
 //
 // The clock stands still while a goroutine waits for a mutex. So a test that hangs has usually found
 // a lock that is held during a wait for the network.

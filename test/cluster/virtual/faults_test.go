@@ -44,15 +44,23 @@ func (m *member) idOf(other *member) string {
 	return ""
 }
 
+// record is the body of a request that adds the member.
+func (m *member) record() string { return fmt.Sprintf(`{"peerURLs":[%q]}`, m.peerURL()) }
+
+// enlist prepares the first start of a member that was added.
+func (c *cluster) enlist(added *member) {
+	c.members = append(c.members, added)
+	added.bootstrap = c.bootstrap("existing")
+}
+
 // add makes a new voter, of which one member hears nothing.
 func (c *cluster) add(away *member) *member {
 	c.isolate(away)
 	c.recover(c.without(away)...)
 	through, added := sound(c.without(away))[0], c.newMember()
-	through.insist("POST", "/v2/members", fmt.Sprintf(`{"peerURLs":[%q]}`, added.peerURL()), "peerURL")
+	through.insist("POST", "/v2/members", added.record(), "peerURL")
 	c.recover(c.without(away)...) // it may ask any of them for the members
-	c.members = append(c.members, added)
-	added.bootstrap = c.bootstrap("existing")
+	c.enlist(added)
 	c.isolate(away)
 	c.recover(c.without(away)...)
 	added.insist("GET", "/metrics", "", "etcd_server_is_learner 0")

@@ -26,8 +26,12 @@ func (c *cluster) observe(seed uint64) (judge func()) {
 		apis = apis[:1]
 	}
 	for _, a := range apis { // without leases, because awaitProgress waits for the end of all
+		mix := clients.Mix{Get: 2, Put: 1, CAS: 1}
+		if a == history.V2 {
+			mix.Txn = 2
+		}
 		c.observers.Work(clients.Load{
-			API: a, Clients: 1, Mix: clients.Mix{Get: 2, Put: 1, CAS: 1}, TTLs: a == history.V2,
+			API: a, Clients: 1, Mix: mix, TTLs: a == history.V2,
 			Pause: c.election / 2, Timeout: c.election,
 		})
 		c.observers.Watch(clients.Watch{API: a, Stream: seed%2 == 0, Silence: 3 * c.election, Restarts: true})

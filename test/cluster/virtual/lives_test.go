@@ -11,14 +11,19 @@ import (
 	"pando/test/harness/seeds"
 )
 
-var lives = flag.Uint64("lives", 3, "how many seeds each random test runs")
+var lives = flag.Uint64("lives", 3, "how many seeds the lives have on each kind of disk")
 
-func TestLives(t *testing.T) { runLives(t, false) }
+func TestLives(t *testing.T) { runLives(t, 0, 1, false) }
+
+func TestMoreLives(t *testing.T) {
+	need.Long(t)
+	runLives(t, 1, *lives, false)
+}
 
 func TestLivesOnTightDisks(t *testing.T) {
 	need.Long(t)
 	need.Test(t, need.Root())
-	runLives(t, true)
+	runLives(t, 0, *lives, true)
 }
 
 // life is a cluster under the faults of one seed.
@@ -27,9 +32,10 @@ type life struct {
 	*rand.Rand
 }
 
-func runLives(t *testing.T, tight bool) {
+// runLives plays a range of seeds, which counts from the seed of the test.
+func runLives(t *testing.T, from, to uint64, tight bool) {
 	first := seeds.Of(t)
-	for seed := first; seed < first+*lives; seed++ {
+	for seed := first + from; seed < first+to; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			o := usual([]int{3, 3, 3, 4, 5}[r.IntN(5)])

@@ -49,10 +49,9 @@ func TestOrdinaryDayHasNoWarning(t *testing.T) {
 			c.pass(20)
 		}
 		first, added := c.members[0], c.newMember()
-		first.insist("POST", "/v2/members", `{"peerURLs":["`+added.peerURL()+`"]}`, "peerURL")
+		first.insist("POST", "/v2/members", added.record(), "peerURL")
 		c.pass(20)
-		c.members = append(c.members, added)
-		added.bootstrap = c.bootstrap("existing")
+		c.enlist(added)
 		c.recover(c.members...)
 		c.pass(5)
 		_, err := first.ask("DELETE", "/v2/members/"+first.idOf(added), "", "")

@@ -38,6 +38,16 @@ func (c *cluster) emptyDisks(emptied ...*member) {
 	}
 }
 
+// foundAgain forgets the cluster, and starts some of its founders as if for the first time.
+func (c *cluster) foundAgain(first ...*member) {
+	for _, m := range c.members {
+		inprocess.Must(c.t, m.kill())
+		inprocess.Must(c.t, os.RemoveAll(m.dir))
+	}
+	c.written = nil
+	c.heal(first...)
+}
+
 func (c *cluster) narrow(rate int, members ...*member) {
 	for _, m := range members {
 		c.network.Narrow(m.ip, rate)

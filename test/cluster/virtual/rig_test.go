@@ -208,21 +208,27 @@ func (m *member) kill() error {
 	return m.stop()
 }
 
-// ask sends a request whose answer has to contain a text.
-func (m *member) ask(method, target, body, want string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(m.c.t.Context(), 3*m.c.election)
+// send makes one request.
+func (m *member) send(timeout time.Duration, method, target, body string) (status int, text []byte, err error) {
+	ctx, cancel := context.WithTimeout(m.c.t.Context(), timeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, m.clientURL()+target, strings.NewReader(body))
 	inprocess.Must(m.c.t, err)
 	r.Header.Set("Content-Type", "application/json")
 	answer, err := m.c.client.Do(r)
 	if err != nil {
-		return nil, err
+		return 0, nil, err
 	}
 	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	text, err = io.ReadAll(answer.Body)
+	return answer.StatusCode, text, err
+}
+
+// ask sends a request whose answer has to contain a text.
+func (m *member) ask(method, target, body, want string) ([]byte, error) {
+	status, text, err := m.send(3*m.c.election, method, target, body)
 	if err == nil && !bytes.Contains(text, []byte(want)) {
-		err = fmt.Errorf("%s: %.500s", answer.Status, text)
+		err = fmt.Errorf("%s: %.500s", http.StatusText(status), text)
 	}
 	return text, err
 }

@@ -68,10 +68,7 @@ func TestMemberThatIsFarBehindSendsClientsAway(t *testing.T) {
 func TestLateElectionFailsNoRequest(t *testing.T) {
 	run(t, usual(3), func(c *cluster) {
 		first := c.members[0]
-		c.emptyDisks(c.members...)
-		for _, m := range c.without(first) {
-			inprocess.Must(c.t, m.kill())
-		}
+		c.foundAgain(first)
 		c.pass(20)
 		first.responds("Patroni/3.0", "GET", "/v2/members", response{status: 200})
 		first.responds("Patroni/3.0", "PUT", "/v2/keys/k", response{status: 500, waited: true})
@@ -118,13 +115,15 @@ func TestLateFounderVotesBeforeItHasCaughtUp(t *testing.T) {
 	need.Long(t)
 	run(t, usual(3), func(c *cluster) {
 		late, survivor, lost := c.members[0], c.members[1], c.members[2]
-		c.emptyDisks(c.members...)
-		c.written = nil
-		c.leaveBehind(0, late)
+		c.foundAgain()
+		c.recover(survivor, lost)
 		survivor.setTimers() // the first v3 write gives the absent member a record
-		c.leaveBehind(25, late)
+		const size = 400_000 // an append has no room for two such values
+		for range 4 {
+			survivor.insist("PUT", "/v2/raw/large", strings.Repeat("v", size), `"set"`)
+		}
 		c.pass(5)
-		c.narrow(slowRate, late)
+		c.narrow(size, late)
 		late.start()
 		late.awaitFirstEntries()
 		for _, m := range c.members {
@@ -133,10 +132,7 @@ func TestLateFounderVotesBeforeItHasCaughtUp(t *testing.T) {
 		c.narrow(0, late)
 		late.start()
 		c.pass(5)
-		// The first entries may have been all that the member lacked. It then has the key.
-		if text, _ := late.ask("GET", "/v2/keys/large/24", "", ""); strings.Contains(string(text), "Key not found") {
-			c.t.Errorf("the member has never caught up, and says %s", text)
-		}
+		late.responds("curl", "HEAD", "/v2/keys/large", response{status: 500, waited: true}) // it has never caught up
 		c.recover(c.without(lost)...)
 		c.compare()
 	})

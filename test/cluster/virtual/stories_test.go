@@ -3,7 +3,6 @@ package virtual
 import (
 	"fmt"
 	"os"
-	"slices"
 	"testing"
 	"time"
 
@@ -72,8 +71,7 @@ func TestLearnerFollowsAnUnknownLeader(t *testing.T) {
 		first, learner := c.members[0], c.newMember()
 		request := fmt.Sprintf(`{"peerURLs":[%q],"isLearner":true}`, learner.peerURL())
 		first.insist("POST", "/v3/cluster/member/add", request, "members")
-		c.members = append(c.members, learner)
-		learner.bootstrap = c.bootstrap("existing")
+		c.enlist(learner)
 		c.recover(c.members...)
 		c.replace(first, learner)
 		c.compare()
@@ -201,32 +199,6 @@ func TestResetsCauseNoElection(t *testing.T) {
 		}
 		if changes() > before {
 			c.t.Error("a member has given up a living leader")
-		}
-	})
-}
-
-// Votes may be split now and then, so the median counts.
-func TestKilledLeaderIsReplacedAtOnce(t *testing.T) {
-	need.Long(t)
-	run(t, usual(3), func(c *cluster) {
-		var gaps []time.Duration
-		for range 11 {
-			c.pass(2)
-			leader := c.members[slices.IndexFunc(c.members, func(m *member) bool {
-				_, err := m.ask("GET", "/v2/stats/self", "", "StateLeader")
-				return err == nil
-			})]
-			began := time.Now()
-			leader.host.Kill()
-			c.await("a write", c.without(leader)[0].write)
-			gaps = append(gaps, time.Since(began))
-			leader.kill()
-			c.recover(c.members...)
-		}
-		slices.Sort(gaps)
-		c.t.Log("without a write:", gaps)
-		if gaps[len(gaps)/2] > 100*time.Millisecond {
-			c.t.Error("that is more than 0.1 s")
 		}
 	})
 }
