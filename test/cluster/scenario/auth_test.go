@@ -76,6 +76,7 @@ func authScenario(t *testing.T, c *cluster.Cluster) {
 
 // What one member is told about users and roles all of them enforce, and changes through all of them at once are not lost.
 func TestAuth(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	awaitStatus(t, c, "", "GET", "/v2/auth/enable", 200)
 	if status, text := as(t, "", c.Members()[0], "PUT", "/v2/auth/roles/many", `{"role":"many"}`); status != 201 {

@@ -15,10 +15,11 @@ import (
 )
 
 // A member returns when none of those that it knows is left. First it has to follow a leader that it
-// has never heard of, and then to vote for such a candidate.
+// has never heard of, and then to vote for such a candidate. cluster/virtual has both cases among members
+// of this release.
 func TestMembersAreReplacedWhileOneIsAway(t *testing.T) {
+	t.Parallel()
 	for name, program := range map[string]func(testing.TB) string{
-		"pando": func(testing.TB) string { return "" },
 		"1.1.0": server.Release11,
 		"etcd": func(t testing.TB) string {
 			need.Test(t, need.Program("etcd"))

@@ -54,8 +54,7 @@ func BenchmarkLeaderKilled(b *testing.B) {
 func BenchmarkPlannedRestart(b *testing.B) {
 	c := start(b, 3)
 	var handed []time.Duration
-	p := &patient{members: c.Members(), stop: make(chan struct{})}
-	p.all.Go(p.run)
+	p := startPatient(b, c.Members())
 	for b.Loop() {
 		for _, m := range c.Members() {
 			if c.AwaitLeader() == m {
@@ -65,8 +64,7 @@ func BenchmarkPlannedRestart(b *testing.B) {
 			m.Start()
 		}
 	}
-	close(p.stop)
-	p.all.Wait()
+	p.stop()
 	if p.err != nil {
 		b.Error(p.err)
 	}

@@ -177,10 +177,7 @@ func TestCorrectedClocksAndALaterRestart(t *testing.T) {
 			m.Kill()
 			jumpTo(m, ahead)
 		}
-		for _, m := range all {
-			m.Launch()
-		}
-		c.AwaitReady(all...)
+		c.StartAll()
 	}
 	restartWith(2 * time.Hour)
 	brief(t, c, c.AwaitLeader(), "/lease", 86400)
@@ -221,14 +218,9 @@ func TestWrongClockIsReportedAfterAllRestart(t *testing.T) {
 	for _, m := range c.Members() {
 		holds(c, m, "/long", "1", short)
 	}
-	for _, m := range c.Members() {
-		m.Kill()
-	}
+	c.KillAll()
 	jumpTo(wrong, day)
-	for _, m := range c.Members() {
-		m.Launch()
-	}
-	c.AwaitReady(c.Members()...)
+	c.StartAll()
 	awaitSeconds(c, wrong, "pando_clock_difference_seconds", day)
 	awaitSeconds(c, observer, `pando_peer_clock_difference_seconds{peer="`+id+`"}`, day)
 	observer.AwaitLog("the clock of a peer differs")

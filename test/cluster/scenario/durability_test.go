@@ -3,13 +3,10 @@
 package scenario
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +14,7 @@ import (
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/keys"
+	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
@@ -38,53 +36,49 @@ func TestScenario12KillTheLeaderUnderWriters(t *testing.T) {
 // patient is a client that sends one write after another, each to one endpoint after another until one carries it out.
 type patient struct {
 	members []*cluster.Member
-	stop    chan struct{}
-	all     sync.WaitGroup
+	stop    func()
 	longest time.Duration
 	failed  int // attempts, of which the client tried the next at another endpoint
 	err     error
-	count   atomic.Int64
+	count   int
 }
 
 // attempt is how long it waits for one endpoint.
 const attempt = 2 * et
 
-func (p *patient) run() {
-	for n := 0; ; n++ {
-		began := time.Now()
-		for try := n; ; try++ {
-			a, err := p.members[try%len(p.members)].Do(attempt, http.MethodPut, keys.Path("/patient"), keys.Form("value", strconv.Itoa(n)))
-			if err == nil && a.OK() {
-				break
-			}
-			p.failed++
-			if time.Since(began) > cluster.Patience {
-				p.err = fmt.Errorf("write %d: %v, %w", n, a, err)
-				return
-			}
-		}
-		p.longest = max(p.longest, time.Since(began))
-		p.count.Add(1)
-		select {
-		case <-p.stop:
+func startPatient(t testing.TB, members []*cluster.Member) *patient {
+	p := &patient{members: members}
+	p.stop = server.Repeat(t, 10*time.Millisecond, p.write)
+	return p
+}
+
+func (p *patient) write(n int) {
+	began := time.Now()
+	for try := n; p.err == nil; try++ {
+		a, err := p.members[try%len(p.members)].Do(attempt, http.MethodPut, keys.Path("/patient"), keys.Form("value", strconv.Itoa(n)))
+		if err == nil && a.OK() {
+			p.longest = max(p.longest, time.Since(began))
+			p.count++
 			return
-		case <-time.After(10 * time.Millisecond):
+		}
+		p.failed++
+		if time.Since(began) > cluster.Patience {
+			p.err = fmt.Errorf("write %d: %v, %w", n, a, err)
 		}
 	}
 }
 
 func TestScenario13RollingRestart(t *testing.T) {
+	t.Parallel()
 	c := start(t, 3)
 	ids := fmt.Sprint(c.Members()[0].List())
-	p := &patient{members: c.Members(), stop: make(chan struct{})}
-	p.all.Go(p.run)
+	p := startPatient(t, c.Members())
 	for _, m := range c.Members() {
 		m.Stop()
 		m.Start()
 	}
-	close(p.stop)
-	p.all.Wait()
-	t.Logf("%d writes, longest %v", p.count.Load(), p.longest)
+	p.stop()
+	t.Logf("%d writes, longest %v", p.count, p.longest)
 	// etcd can do it in 1.4 s, or need several elections when the next member is stopped before the last one is in touch.
 	timing.AtMost(t, "the slowest write", p.longest, by(c, et, 2*rt, 2*rt))
 	if p.err != nil {
@@ -101,23 +95,7 @@ func TestScenario14SnapshotForALaggingFollower(t *testing.T) {
 	leader := c.AwaitLeader()
 	follower := c.Without(leader)[0]
 	follower.Kill()
-	const writes, writers = 6500, 32
-	client := keys.New(leader.Endpoint, writers)
-	defer client.Close()
-	var all sync.WaitGroup
-	var sent atomic.Int64
-	for range writers {
-		all.Go(func() {
-			for n := sent.Add(1); n <= writes; n = sent.Add(1) {
-				a, err := client.Do(context.Background(), http.MethodPut, keys.Path(fmt.Sprintf("/n/%d", n%50)), keys.Form("value", strconv.FormatInt(n, 10)))
-				if err != nil || !a.OK() {
-					t.Errorf("write %d: %v, %v", n, a, err)
-					return
-				}
-			}
-		})
-	}
-	all.Wait()
+	fill(t, leader, "/n", 6500)
 	last := leader.MustPut("/last", "1")
 	follower.Start()
 	t.Logf("caught up %v after it was ready", c.Await("to catch up", cluster.Patience, func() error {

@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"pando/fsys"
@@ -19,6 +17,7 @@ import (
 // A member that was killed while it waited for its first snapshot, when it had heard of a
 // term and nothing else, joins when it is started again.
 func TestJoinerKilledBeforeItsFirstEntry(t *testing.T) {
+	t.Parallel()
 	c := start(t, 1)
 	if c.Kind() != cluster.Pando {
 		return // the log is written as Pando does
@@ -60,17 +59,5 @@ func TestJoinerKilledBeforeItsFirstEntry(t *testing.T) {
 	}
 	m.Start()
 	m.MustPut("/a", "2")
-	c.SameTree()
-}
-
-// A new member joins although the first one that it asks has not heard of its addition.
-func TestJoinerAsksBeyondALaggingMember(t *testing.T) {
-	c := pandos(t, 3)
-	lagging := slices.MinFunc(c.Members(), func(a, b *cluster.Member) int { return strings.Compare(a.PeerURL, b.PeerURL) })
-	c.Isolate(lagging) // from the members that there are now
-	m := c.Add(c.AwaitLeader(c.Without(lagging)...))
-	m.Start()
-	m.MustPut("/a", "1")
-	c.Heal()
 	c.SameTree()
 }

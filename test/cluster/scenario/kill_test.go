@@ -39,10 +39,10 @@ const (
 	odd = 3 * et
 )
 
-// TestKillPauseRestart gives random members random faults (see sufferings). Meanwhile clients write and
-// read, keys expire, watchers follow, and readers ask every member and a proxy. The history has to keep
-// all guarantees, and all members must have the same tree. Each round has a directory of its own and is
-// judged by itself, so that a run can go on for hours.
+// TestKillPauseRestart gives random members random faults (see sufferings). Meanwhile clients write, read
+// and make transactions, keys expire, watchers follow, and readers ask every member and a proxy. The
+// history has to keep all guarantees, and all members must have the same tree. Each round has a directory
+// of its own and is judged by itself, so that a run can go on for hours.
 func TestKillPauseRestart(t *testing.T) {
 	faults := faultsFor(40 * time.Second)
 	t.Logf("faults: %v", faults)
@@ -61,6 +61,7 @@ func (r *rig) playRound(d time.Duration, random *rand.Rand) {
 	defer r.addProxy()()
 	r.workV2(c.Members())
 	r.acknowledge(50)
+	r.recall(random.Uint64())
 	var order []string
 	for until := time.Now().Add(d); time.Now().Before(until); {
 		timing.Hold(time.Duration(random.Int64N(int64(calm))))
@@ -72,9 +73,12 @@ func (r *rig) playRound(d time.Duration, random *rand.Rand) {
 		}
 	}
 	r.acknowledge(50)
+	r.awaitTransactions()
 	t.Log(strings.Join(order, ", "))
 	r.judge()
+	c.Settle()
 	c.SameTree()
+	r.sameTag()
 	r.remove(r.dir)
 }
 

@@ -31,7 +31,7 @@ func TestBlankDirectoryCatchesUpUnderRelease14(t *testing.T) {
 		return err
 	})
 	c.SameTree()
-	killAll(c.Members())
+	c.KillAll()
 
 	m.Become(cluster.At(t, ""))
 	m.Launch()

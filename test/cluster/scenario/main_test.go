@@ -5,7 +5,9 @@ package scenario
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +22,13 @@ const et, rt = cluster.Election, cluster.Request
 // short bounds what a member answers by itself on a quiet machine. The helpers that wait pass such
 // bounds through timing.Limit.
 const short = 2 * time.Second
+
+// TestMain raises the default of -parallel on small machines, because the parallel tests mostly wait.
+// The tests that keep a core busy are not parallel.
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", fmt.Sprint(max(4, runtime.GOMAXPROCS(0)))) // it is a number
+	m.Run()
+}
 
 func start(t testing.TB, size int, args ...string) *cluster.Cluster {
 	t.Helper()
@@ -57,38 +66,17 @@ type pending struct {
 	what   string
 	answer *keys.Answer
 	err    error
-	took   time.Duration
 	done   chan struct{}
 }
 
 // send sends a request of the keys API to a member and waits for no answer.
 func send(m *cluster.Member, method, target string, form ...string) *pending {
 	p := &pending{what: fmt.Sprintf("%s %s %v to %v", method, target, form, m), done: make(chan struct{})}
-	began := time.Now()
 	go func() {
 		defer close(p.done)
 		p.answer, p.err = m.Do(timing.Limit(2*rt), method, target, keys.Form(form...))
-		p.took = time.Since(began)
 	}()
 	return p
-}
-
-// fails waits for the answer, which has to be what is said when a request was not carried out in time: as late as that time
-// in etcd, no later in Pando.
-func (p *pending) fails(t *testing.T, c *cluster.Cluster) {
-	t.Helper()
-	<-p.done
-	if p.err != nil {
-		t.Errorf("%s: %v", p.what, p.err)
-		return
-	}
-	if p.answer.Status != 500 || p.answer.ErrorCode != 300 {
-		t.Errorf("%s: %v instead of 500 and code 300", p.what, p.answer)
-	}
-	timing.AtMost(t, p.what, p.took, rt+time.Second)
-	if p.took < rt-time.Second && c.Kind() != cluster.Pando {
-		t.Errorf("%s: failed after %v, not %v", p.what, p.took, rt)
-	}
 }
 
 // ok waits for the answer, which has to be that it was carried out.
@@ -161,20 +149,6 @@ func (w *watch) cut(t *testing.T, within time.Duration) {
 	}
 }
 
-// leads waits until a member names another as the leader, or nobody for nil.
-func leads(c *cluster.Cluster, m, leader *cluster.Member, within time.Duration) time.Duration {
-	name := ""
-	if leader != nil {
-		name = leader.Name
-	}
-	return c.Await(fmt.Sprintf("%v to name %q as the leader", m, name), timing.Limit(within), func() error {
-		if said := m.Leader(); said != name {
-			return fmt.Errorf("it names %q", said)
-		}
-		return nil
-	})
-}
-
 // leaderStays fails the test if there is an election while a fault lasts or after it is undone.
 // The fault returns any other error that a stall could explain.
 func leaderStays(c *cluster.Cluster, fault func(leader *cluster.Member) error) {
@@ -199,15 +173,6 @@ func holds(c *cluster.Cluster, m *cluster.Member, key, value string, within time
 		}
 		return nil
 	})
-}
-
-// awaitEverywhere returns when the members have applied all writes so far, or have failed to.
-func awaitEverywhere(members []*cluster.Member) (err error) {
-	for _, m := range members {
-		_, failed := m.Get("/", "quorum", "true")
-		err = errors.Join(err, failed)
-	}
-	return err
 }
 
 var errStill = errors.New("it is still there")

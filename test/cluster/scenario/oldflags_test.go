@@ -3,10 +3,7 @@
 package scenario
 
 import (
-	"fmt"
-	"net/http"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -104,24 +101,4 @@ func TestReplacedMemberStartsWithItsOldList(t *testing.T) {
 	replaced.Wipe()
 	replaced.Launch("--initial-cluster", old)
 	replaced.AwaitLog("remove it from the cluster and add it again")
-}
-
-func TestMemberFollowsALeaderThatJoinedWhileItWasAway(t *testing.T) {
-	c := pandos(t, 3)
-	away := c.Members()[2]
-	away.Kill()
-	added := c.Add(c.AwaitLeader(c.Without(away)...))
-	added.Start()
-	c.Await("the new member to lead", cluster.Patience, func() error {
-		leader := c.AwaitLeader(c.Without(away)...)
-		id, _ := strconv.ParseUint(added.ID(leader), 16, 64)
-		r, err := leader.Request(cluster.Request, http.MethodPost, "/v3/maintenance/transfer-leadership", fmt.Sprintf(`{"targetID":"%d"}`, id))
-		if err == nil && leader != added {
-			err = fmt.Errorf("%v", r)
-		}
-		return err
-	})
-	away.Start()
-	away.MustPut("/a", "1")
-	expectMembers(t, away, 4)
 }

@@ -81,8 +81,8 @@ func (r *rig) setClocks(members []*cluster.Member, ahead time.Duration) {
 
 func (r *rig) restartAll() {
 	r.note("all members restart")
-	killAll(r.c.Members())
-	startAll(r.c, r.c.Members())
+	r.c.KillAll()
+	r.c.StartAll()
 }
 
 // awaitWork lets the cluster work for some more time, and then expects it to accept a TTL. On a very

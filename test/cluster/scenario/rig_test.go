@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -42,15 +41,13 @@ type rig struct {
 	dir      string
 	watchers map[history.API][]*clients.Watcher
 
-	ctx     context.Context // of the goroutines beside the clients
-	quit    context.CancelFunc
-	running sync.WaitGroup
+	stops []func() // of the goroutines beside the clients
+	ended bool
 }
 
 // observe returns a rig that only reads. The caller has to end it.
 func observe(t *testing.T, c *cluster.Cluster, number int) *rig {
 	r := &rig{t: t, c: c, dir: fmt.Sprintf("/k%d", number), watchers: map[history.API][]*clients.Watcher{}}
-	r.ctx, r.quit = context.WithCancel(context.Background())
 	r.Clients = clients.New(history.New(et), clients.Options{
 		Dir: r.dir, Keys: writers / 2, Pace: 500 * time.Millisecond, Seed: seeds.Of(t) + uint64(number),
 	})
@@ -67,7 +64,7 @@ func newRig(t *testing.T, c *cluster.Cluster, number int, members []*cluster.Mem
 
 // workV2 starts the load, and a watcher for each member that continues at another when it falls
 // silent. Where no etcd is among the members it adds TTLs, ballast, and watchers that stay with one
-// member, for which etcd's history is too short.
+// member, for which etcd's history is too short. Members of this release also get transactions.
 func (r *rig) workV2(members []*cluster.Member) {
 	pando := !slices.ContainsFunc(members, func(m *cluster.Member) bool { return m.Kind() != cluster.Pando })
 	r.conclude(history.V2)
@@ -76,13 +73,14 @@ func (r *rig) workV2(members []*cluster.Member) {
 		r.watch(clients.Watch{Members: slices.Concat(all[n:], all[:n]), Stream: n > 0, Silence: silence})
 		if pando {
 			r.watch(clients.Watch{Members: all[n : n+1], Stream: n > 0, Silence: faithful})
-			r.running.Go(func() { r.addBallast(members[n]) })
+			r.addBallast(members[n])
 		}
 	}
-	r.Work(clients.Load{
-		Clients: writers, Mix: clients.Mix{Get: 2, Put: 1, CAS: 8, Delete: 1, Post: 1},
-		TTLs: pando, Timeout: 2 * et, Pause: 20 * time.Millisecond,
-	})
+	mix := clients.Mix{Get: 2, Put: 1, CAS: 8, Delete: 1, Post: 1}
+	if !slices.ContainsFunc(members, func(m *cluster.Member) bool { return m.NextProcess().Older }) {
+		mix.Txn = 3
+	}
+	r.Work(clients.Load{Clients: writers, Mix: mix, TTLs: pando, Timeout: 2 * et, Pause: 20 * time.Millisecond})
 }
 
 func observed(members []*cluster.Member) (all []*clients.Member) {
@@ -94,18 +92,18 @@ func observed(members []*cluster.Member) (all []*clients.Member) {
 
 func (r *rig) watch(w clients.Watch) { r.watchers[w.API] = append(r.watchers[w.API], r.Watch(w)) }
 
+// repeat is server.Repeat until the rig ends.
+func (r *rig) repeat(pause time.Duration, f func(n int)) {
+	r.stops = append(r.stops, server.Repeat(r.t, pause, f))
+}
+
 // addBallast writes keys that expire soon, with values that fill log files. What is answered does not
 // matter. It waits for each answer, so that a member on a busy machine can still catch up.
 func (r *rig) addBallast(m *cluster.Member) {
 	form := keys.Form("value", strings.Repeat("x", 16<<10), "ttl", "1")
-	for n := 0; ; n++ {
-		select {
-		case <-r.ctx.Done():
-			return
-		case <-time.After(80 * time.Millisecond):
-		}
+	r.repeat(80*time.Millisecond, func(n int) {
 		_, _ = m.Do(2*et, http.MethodPut, keys.Path(fmt.Sprint(ballastDir, "/", n%20)), form)
-	}
+	})
 }
 
 // addProxy starts a proxy for the readers. It returns what ends the proxy.
@@ -116,10 +114,9 @@ func (r *rig) addProxy() (end func()) {
 	}
 	proxy := r.Add("the proxy", clients.Address{URL: "http://" + address, Dial: dial})
 	proxy.Start(history.Process{Proxy: true})
-	return server.Launch(r.t, server.Options{
-		Name: "proxy", Client: address, Bootstrap: []string{"--initial-cluster", r.c.InitialCluster()},
-		Args: []string{"--proxy", "on", "--proxy-refresh-interval", "1000"},
-	}).Kill
+	o := server.Proxy(r.c.InitialCluster(), "--proxy-refresh-interval", "1000")
+	o.Client = address
+	return server.Launch(r.t, o).Kill
 }
 
 // acknowledge waits for so many more writes.
@@ -179,13 +176,15 @@ func (r *rig) judge() {
 // also says which guarantees were broken until then.
 func (r *rig) end() {
 	r.t.Helper()
-	if r.ctx.Err() != nil {
+	if r.ended {
 		return
 	}
-	r.quit()
+	r.ended = true
 	r.c.Observe(nil)
 	r.Close()
-	r.running.Wait()
+	for _, stop := range r.stops {
+		stop()
+	}
 	began := time.Now()
 	if err := r.Check(); err != nil {
 		r.t.Error(err)

@@ -112,12 +112,12 @@ func (v victim) insist(method, target, body string, done ...int) {
 // first to start. It is replaced when the others are back.
 func (v victim) startEmptyAndAlone() {
 	others := v.c.Without(v.Member)
-	killAll(v.c.Members())
+	v.c.KillAll()
 	v.Wipe()
 	v.Launch("--initial-cluster-state", "new")
 	timing.Hold(slowStart + v.away/2)
 	v.Kill()
-	startAll(v.c, others)
+	startTogether(v.c, others...)
 	v.c.Remove(v.Member, v.other)
 	v.Wipe()
 	v.c.AddAgain(v.Member, v.other)

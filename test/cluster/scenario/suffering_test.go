@@ -41,14 +41,14 @@ var sufferings = append([]suffering{
 		v.Start()
 	}},
 	{"killed with another", 1, func(v victim) {
-		both := []*cluster.Member{v.Member, v.other}
-		killAll(both)
+		v.Kill()
+		v.other.Kill()
 		timing.Hold(v.away / 2)
-		startAll(v.c, both)
+		startTogether(v.c, v.Member, v.other)
 	}},
 	{"killed with all", 1, func(v victim) {
-		killAll(v.c.Members())
-		startAll(v.c, v.c.Members())
+		v.c.KillAll()
+		v.c.StartAll()
 	}},
 	{"paused", 3, func(v victim) {
 		v.Pause()
@@ -110,13 +110,7 @@ var sufferings = append([]suffering{
 	{"replaced", 1, victim.replace},
 }, slowStarts...)
 
-func killAll(members []*cluster.Member) {
-	for _, m := range members {
-		m.Kill()
-	}
-}
-
-func startAll(c *cluster.Cluster, members []*cluster.Member) {
+func startTogether(c *cluster.Cluster, members ...*cluster.Member) {
 	for _, m := range members {
 		m.Launch()
 	}

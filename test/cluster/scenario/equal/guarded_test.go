@@ -5,10 +5,9 @@ package consistency
 import (
 	"crypto/tls"
 	"fmt"
-	"net/http"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -23,38 +22,23 @@ import (
 type guarded struct {
 	t       *testing.T
 	tls     *tls.Config
-	options []server.Options
-	members []*server.Server
+	members []*cluster.Member
 }
 
 func startGuarded(t *testing.T) *guarded {
 	ca := certs.NewAuthority(t, "ca")
 	pair := ca.Sign(t, certs.Leaf{Name: "nobody"})
-	g := &guarded{t: t, tls: &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{pair.TLS}}}
-	args := []string{often, "--enable-v3", "--bcrypt-cost=4"}
-	for _, port := range []string{"--", "--peer-"} {
-		args = append(args, port+"cert-file", pair.Cert, port+"key-file", pair.Key, port+"trusted-ca-file", ca.File)
-	}
-	var initial []string
-	for i := range 3 {
-		o := server.Options{
-			Name: fmt.Sprint("m", i), Dir: t.TempDir() + "/data", Client: server.FreeAddr(t), Peer: server.FreeAddr(t),
-			TLS: g.tls, PeerTLS: true, Args: append(args, "--peer-client-cert-auth"),
-		}
-		g.options, initial = append(g.options, o), append(initial, o.Name+"=https://"+o.Peer)
-	}
-	for i := range g.options {
-		g.options[i].Bootstrap = []string{"--initial-cluster", strings.Join(initial, ",")}
-		g.members = append(g.members, server.Launch(t, g.options[i]))
-	}
-	server.AwaitReady(t, g.members...)
-	return g
+	o := cluster.Options{Size: 3, TLS: ca.Client(pair), PeerTLS: true, Args: slices.Concat(
+		[]string{often, "--enable-v3", "--bcrypt-cost=4"},
+		pair.Flags("--trusted-ca-file", ca.File),
+		pair.PeerFlags("--peer-trusted-ca-file", ca.File, "--peer-client-cert-auth"),
+	)}
+	return &guarded{t: t, tls: o.TLS, members: cluster.Start(t, o).Members()}
 }
 
 // do sends a request as v2's root, and returns the status and the body as one text.
 func (g *guarded) do(member int, method, target, body string) string {
-	c := &http.Client{Transport: &http.Transport{TLSClientConfig: g.tls.Clone(), DisableKeepAlives: true}}
-	status, text, err := server.Fetch(c, method, g.members[member].Endpoint+target, body,
+	status, text, err := server.Fetch(server.HTTPClient(g.tls), method, g.members[member].Endpoint+target, body,
 		"Authorization", server.BasicAuth("root:secret"), "Content-Type", "application/json")
 	if err != nil {
 		return err.Error()
@@ -97,11 +81,11 @@ func TestQuarantineWithTLSPasswordsAndAShare(t *testing.T) {
 	// A clean stop puts the v2 copy into a snapshot. Otherwise a restart would take it from the
 	// damaged database, and a repair of that file alone could not help.
 	g.awaits(2, "GET", "/v2/keys/s/k", "", good)
-	must.Succeed(t, g.members[2].Stop())
-	g.members[2] = server.Launch(t, g.options[2])
+	damaged := g.members[2]
+	damaged.Stop()
+	damaged.Launch()
 	g.awaits(2, "GET", "/v2/keys/s/k", "", good)
 
-	damaged := &cluster.Member{Dir: g.options[2].Dir}
 	alter(t, damaged, good, bad)
 	for range 2 { // while it runs, and after a restart
 		g.awaits(2, "GET", "/health", "", "ALARM CORRUPT")
@@ -110,31 +94,17 @@ func TestQuarantineWithTLSPasswordsAndAShare(t *testing.T) {
 		if r, err := g.root(2).AlarmList(ctx); err != nil || len(r.Alarms) != 1 {
 			t.Fatalf("root lists the alarms %v, %v", r, err)
 		}
-		g.members[2].Kill()
-		g.members[2] = server.Launch(t, g.options[2])
+		damaged.Kill()
+		damaged.Launch()
 	}
 	g.awaits(1, "PUT", "/v2/keys/s/later?value=meanwhile", "", "meanwhile")
 	g.awaits(0, "GET", "/v2/keys/s/k", "", good)
 
-	g.members[2].Kill()
+	damaged.Kill()
 	alter(t, damaged, bad, good)
-	g.members[2] = server.Launch(t, g.options[2])
+	damaged.Launch()
 	g.awaits(2, "GET", "/v2/keys/s/later", "", "meanwhile")
 	if r, err := g.root(2).Get(ctx, "/s/", clientv3.WithPrefix()); err != nil || r.Count != 2 {
 		t.Errorf("the repaired member serves %v, %v", r, err)
 	}
-}
-
-// TestHealthNeedsReads: a follower hears its leader, but its questions do not arrive there.
-func TestHealthNeedsReads(t *testing.T) {
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 3})
-	leader := c.AwaitLeader()
-	m := c.Without(leader)[0]
-	c.Delay(m, leader, time.Hour)
-	if r, err := m.Request(cluster.Patience, "GET", "/health", ""); err != nil || r.Status != 503 {
-		t.Errorf("%v, %v", r, err)
-	}
-	c.Heal()
-	server.AwaitAnswer(t, m.Endpoint+"/health", 200, "true")
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"pando/test/harness/cluster"
@@ -115,18 +114,10 @@ func TestNoFalseAlarmAfterEtcd(t *testing.T) {
 		m.Stop()
 		m.Become(cluster.Binary{})
 	}
-	for _, m := range all {
-		m.Launch(often)
-	}
+	c.LaunchAll(often)
 	agree(t, all...)
 
-	var load sync.WaitGroup
-	t.Cleanup(load.Wait)
-	load.Go(func() {
-		for ctx.Err() == nil {
-			churn()
-		}
-	})
+	c.KeepWriting(0, func(int) { churn() })
 	must.Return(t)(kv.Defragment(ctx, all[1].Endpoint))
 	all[2].Kill()
 	all[2].Start(often)
