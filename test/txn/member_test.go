@@ -116,3 +116,23 @@ func TestThroughAProxy(t *testing.T) {
 		t.Errorf("%+v, ETag %s", r, tag)
 	}
 }
+
+// TestEqualTTLsEndTogether has more keys than one step of the expiry usually takes.
+func TestEqualTTLsEndTogether(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	_, c := start(t, "--max-txn-ops=5000")
+	var create, renew []client.Op
+	for i := range 5000 {
+		key := fmt.Sprintf("/d%d/k%d", i%7, i)
+		create = append(create, client.Op{Method: "PUT", Key: key, TTL: time.Hour})
+		renew = append(renew, client.Op{Method: "PUT", Key: key, TTL: time.Second, Refresh: true})
+	}
+	c.do(create...)
+	renewed := c.do(renew...)[0].Index
+	server.Until(t, "the expiry", func() bool { return c.do(get("/"))[0].Index == renewed+5000 })
+	r, _, err := c.GetAt(t.Context(), "/", client.AtIndex(renewed+4999), client.GetOptions{Recursive: true})
+	if must.Succeed(t, err); len(filesIn(r.Node)) != 5000 {
+		t.Errorf("there was a state with %d of the keys", len(filesIn(r.Node)))
+	}
+}
