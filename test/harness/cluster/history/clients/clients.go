@@ -89,6 +89,9 @@ func (c *Clients) ttlDir() string   { return c.options.Dir + "/ttl" }
 
 func (c *Clients) key(n int) string { return fmt.Sprint(c.keysDir(), "/", n) }
 
+// endKey is written only by Conclude.
+func (c *Clients) endKey() string { return c.options.Dir + "/end" }
+
 // Address says how to reach a member's client port.
 type Address struct {
 	URL  string

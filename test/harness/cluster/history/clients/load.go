@@ -71,7 +71,7 @@ func (c *Clients) Conclude(m *Member, a history.API) (uint64, error) {
 	for n := range c.options.Keys {
 		ops = append(ops, &history.Op{API: a, Kind: history.Get, Key: c.key(n)})
 	}
-	last := &history.Op{API: a, Kind: history.Put, Key: c.options.Dir + "/end", Value: c.newValue()}
+	last := &history.Op{API: a, Kind: history.Put, Key: c.endKey(), Value: c.newValue()}
 	for _, o := range append(ops, &history.Op{API: a, Kind: history.List, Key: c.options.Dir}, last) {
 		c.Do(context.Background(), m, readTimeout, o)
 		if o.Outcome == history.Unknown || o.Outcome == history.Never {

@@ -10,10 +10,10 @@ import (
 	"pando/test/harness/keys"
 )
 
-// nextTxn makes up a transaction on up to three keys. Some transactions only read. Some have no
-// condition, because few with several conditions succeed. The others often fail after their first write.
+// nextTxn makes up a transaction on a few keys. Some transactions only read. Some have no
+// condition, because few with several conditions succeed. Some are sure to fail after their writes.
 func (c *client) nextTxn() (ops []*history.Op) {
-	const reading, unconditional = 0, 1
+	const reading, unconditional, doomed = 0, 1, 2
 	style := c.random.IntN(4)
 	for range 3 {
 		o := c.next()
@@ -21,12 +21,15 @@ func (c *client) nextTxn() (ops []*history.Op) {
 		case o.Kind == history.Post:
 		case o.Kind == history.Delete, style == reading:
 			o = &history.Op{Kind: history.Get, Key: o.Key}
-		case style == unconditional:
+		case style == unconditional, style == doomed:
 			o = &history.Op{Kind: history.Put, Key: o.Key, Value: c.newValue()}
 		}
 		if !slices.ContainsFunc(ops, func(other *history.Op) bool { return other.Key == o.Key }) {
 			ops = append(ops, o)
 		}
+	}
+	if style == doomed { // the key is missing, or has another value
+		ops = append(ops, &history.Op{Kind: history.CAS, Key: c.endKey(), Prev: "never", Value: c.newValue()})
 	}
 	for _, o := range ops {
 		o.Txn = ops
