@@ -8,13 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/net/http2"
 
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 )
 
 // The database is larger than what the server may take. No request makes it read all of it at once.
@@ -64,9 +64,7 @@ func TestIdleConnections(t *testing.T) {
 			g := newRig(t, w, "--memory-limit=128")
 			g.withstand(250<<20, func(ctx context.Context) {
 				for range map[way]int{plain: 4000, secured: 400}[w] {
-					_, address, _ := strings.Cut(g.Endpoint, "://")
-					conn, err := net.Dial("tcp", address)
-					must.Succeed(t, err)
+					conn := server.Dial(t, g.Endpoint)
 					context.AfterFunc(ctx, func() { conn.Close() })
 					g.beginFrame(conn)
 				}

@@ -17,7 +17,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pando/test/harness/certs"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -68,15 +67,11 @@ type rig struct {
 }
 
 func newRig(t *testing.T, w way, flags ...string) *rig {
-	g := &rig{way: w, t: t}
+	o := server.Options{Args: append(flags, "--request-timeout=20000")} // for a busy machine
 	if w.tls {
-		ca := certs.NewAuthority(t, "ca")
-		pair := ca.Sign(t, certs.Leaf{Name: "server"})
-		g.trust = &tls.Config{RootCAs: ca.Pool()}
-		flags = append(flags, "--cert-file", pair.Cert, "--key-file", pair.Key)
+		o = server.Secure(t, o.Args...)
 	}
-	flags = append(flags, "--request-timeout=20000") // for a busy machine
-	g.Server = server.Start(t, server.Options{TLS: g.trust, Args: flags})
+	g := &rig{Server: server.Start(t, o), way: w, t: t, trust: o.TLS}
 	g.ctx, g.cancel = context.WithTimeout(context.Background(), 2*server.Patience)
 	t.Cleanup(g.cancel)
 	g.good = connect(t, g.Endpoint, g.trust)
@@ -151,8 +146,8 @@ func (g *rig) withstand(capBytes int64, load func(context.Context)) {
 	<-events
 	var peak int64
 	func() {
-		defer g.repeat(func() error { return g.behave(events) })()
-		defer g.repeat(func() error {
+		defer g.repeat(50*time.Millisecond, func() error { return g.behave(events) })()
+		defer g.repeat(20*time.Millisecond, func() error {
 			if peak = max(peak, g.Memory("RssAnon")); peak > capBytes {
 				g.Signal(syscall.SIGKILL)
 				g.cancel()
@@ -174,26 +169,16 @@ func (g *rig) withstand(capBytes int64, load func(context.Context)) {
 }
 
 // repeat calls do until it fails or stop is called.
-func (g *rig) repeat(do func() error) (stop func()) {
-	done := make(chan struct{})
-	var running sync.WaitGroup
-	running.Go(func() {
-		for pace := time.Tick(20 * time.Millisecond); ; {
-			if err := do(); err != nil {
-				g.t.Error("beside the load:", err)
-				return
-			}
-			select {
-			case <-pace:
-			case <-done:
-				return
-			}
+func (g *rig) repeat(pause time.Duration, do func() error) (stop func()) {
+	var err error
+	return server.Repeat(g.t, pause, func(int) {
+		if err != nil {
+			return
+		}
+		if err = do(); err != nil {
+			g.t.Error("beside the load:", err)
 		}
 	})
-	return func() {
-		close(done)
-		running.Wait()
-	}
 }
 
 // together calls do n times at once.

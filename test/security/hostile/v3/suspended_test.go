@@ -6,16 +6,16 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
+	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 func TestSuspendedClientsDoNotHoldUpAShutdown(t *testing.T) {
@@ -23,11 +23,7 @@ func TestSuspendedClientsDoNotHoldUpAShutdown(t *testing.T) {
 		g := newRig(t, w)
 		g.flood(g.ctx, 1, 1, watchMethod, g.encode(watchBig(0, false)))
 		g.fill(12)
-		_, address, _ := strings.Cut(g.Endpoint, "://")
-		silent, err := net.Dial("tcp", address)
-		must.Succeed(t, err)
-		defer silent.Close()
-		fmt.Fprint(silent, "PRI * HTTP/2.0\r\n\r\n")
+		fmt.Fprint(server.Dial(t, g.Endpoint), "PRI * HTTP/2.0\r\n\r\n")
 		g.flood(g.ctx, 1, 1, rangeMethod, g.encode(allBig))
 		g.flood(g.ctx, 1, 1, snapshotMethod, g.encode(&pb.SnapshotRequest{}))
 		must.Succeed(t, g.Stop())
@@ -68,10 +64,8 @@ func TestAnUnreadBackupDoesNotHoldUpWrites(t *testing.T) {
 	g := newRig(t, plain, small, "--quota-backend-bytes=100000000")
 	g.fill(20)
 	g.withstand(smallCap, func(ctx context.Context) {
-		backup, err := g.web.Get(g.Endpoint + "/v2/snapshot")
-		must.Succeed(t, err)
-		defer backup.Body.Close()
-		_, err = g.good.Defragment(ctx, g.Endpoint)
+		defer server.Open(t, g.web, g.Endpoint+"/v2/snapshot").Body.Close()
+		_, err := g.good.Defragment(ctx, g.Endpoint)
 		g.mustName("a snapshot of the database is being sent", fmt.Sprint(err))
 		g.outgrowReader()
 	})
@@ -95,10 +89,7 @@ func TestASuspendedWatcherMissesNothing(t *testing.T) {
 
 func suspendWatcher(t *testing.T, g *rig, past int) {
 	const watches, events = 4, 30
-	conn, err := grpc.NewClient(strings.TrimPrefix(g.Endpoint, "http://"),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStaticStreamWindowSize(1<<16))
-	must.Succeed(t, err)
-	defer conn.Close()
+	conn := content.Dial(t, g.Endpoint, nil, grpc.WithStaticStreamWindowSize(1<<16))
 	g.fill(past)
 	stream, err := pb.NewWatchClient(conn).Watch(g.ctx, grpc.MaxCallRecvMsgSize(1<<30))
 	must.Succeed(t, err)
@@ -136,17 +127,8 @@ func suspendWatcher(t *testing.T, g *rig, past int) {
 
 func TestASnapshotNeedsNoQuorum(t *testing.T) {
 	t.Parallel()
-	options := []server.Options{{Name: "a", Peer: server.FreeAddr(t)}, {Name: "b", Peer: server.FreeAddr(t)}}
-	var members []*server.Server
-	for i := range options {
-		o := &options[i]
-		o.Client, o.Dir = server.FreeAddr(t), t.TempDir()
-		o.Bootstrap = []string{"--initial-cluster=a=http://" + options[0].Peer + ",b=http://" + options[1].Peer}
-		members = append(members, server.Launch(t, *o))
-	}
-	server.AwaitReady(t, members...)
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
-	defer cancel()
+	members := cluster.Start(t, cluster.Options{Size: 2, Direct: true}).Members()
+	ctx := server.Context(t)
 	survivor := connect(t, members[0].Endpoint, nil)
 	_, err := survivor.Put(ctx, "k", "the last write")
 	must.Succeed(t, err)
@@ -162,6 +144,6 @@ func TestASnapshotNeedsNoQuorum(t *testing.T) {
 	members[1].Kill()
 	save()
 	members[0].Kill()
-	server.Launch(t, options[0])
+	members[0].Launch()
 	save()
 }
