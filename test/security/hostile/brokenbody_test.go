@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -24,12 +25,9 @@ type half interface {
 // open connects to a server, over TLS if there is someone to trust.
 func (g *rig) open(trust *tls.Config) half {
 	g.t.Helper()
-	c, err := dialTo(strings.Replace(g.Endpoint, "https://", "http://", 1))
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	c := server.Dial(g.t, g.Endpoint)
 	if trust == nil {
-		return c.(*net.TCPConn)
+		return c
 	}
 	config := trust.Clone()
 	config.ServerName = "127.0.0.1"
@@ -53,9 +51,7 @@ func TestABodyThatBreaksOffWritesNothing(t *testing.T) {
 	need.Long(t)
 	g := &rig{server.Start(t, server.Options{Client: server.FreeAddr(t)}), t} // a proxy needs an address that is advertised
 	secure, trust := secured(t)
-	proxy := &rig{server.Start(t, server.Options{
-		Name: "proxy", Bootstrap: []string{"--initial-cluster", "default=" + g.Peer}, Args: []string{"--proxy", "on"},
-	}), t}
+	proxy := &rig{server.Start(t, server.Proxy("default="+g.Peer)), t}
 	for _, way := range []struct {
 		name         string
 		port, member *rig
@@ -70,12 +66,8 @@ func TestABodyThatBreaksOffWritesNothing(t *testing.T) {
 				} {
 					for what, breakOff := range breakOffs {
 						c := way.port.open(way.trust)
-						if _, err := io.WriteString(c, line+host+kind+rest); err != nil {
-							t.Fatal(err)
-						}
-						if err := breakOff(c); err != nil {
-							t.Fatal(err)
-						}
+						must.Return(t)(io.WriteString(c, line+host+kind+rest))
+						must.Succeed(t, breakOff(c))
 						if answer, _ := io.ReadAll(c); strings.HasPrefix(string(answer), "HTTP/1.1 2") {
 							t.Errorf("%s, %s: %s%s%.60q is answered %.100q", way.name, what, line, kind, rest, answer)
 						}
@@ -94,34 +86,22 @@ func TestABodyThatBreaksOffWritesNothing(t *testing.T) {
 // index is that of the last write.
 func (g *rig) index(trust *tls.Config) string {
 	g.t.Helper()
-	resp, err := connection(g.t, orNone(trust), false).Get(g.Endpoint + "/v2/keys?quorum=true")
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	resp := server.Open(g.t, server.HTTPClient(trust), g.Endpoint+"/v2/keys?quorum=true")
 	resp.Body.Close()
 	return resp.Header.Get("X-Etcd-Index")
-}
-
-func orNone(trust *tls.Config) *tls.Config {
-	if trust == nil {
-		return &tls.Config{}
-	}
-	return trust
 }
 
 // TestAStreamThatBreaksOffWritesNothing is the same for HTTP/2, where the connection stays.
 func TestAStreamThatBreaksOffWritesNothing(t *testing.T) {
 	g, trust := secured(t)
-	client, index := connection(t, trust, true), g.index(trust)
+	client, index := server.HTTP2Client(trust), g.index(trust)
 	for _, method := range []string{"PUT", "POST"} {
 		for _, kind := range []string{"", "application/x-www-form-urlencoded", "text/plain"} {
 			for _, length := range []int64{-1, 20} {
 				ctx, cancel := context.WithCancel(t.Context())
 				body, sent := io.Pipe()
 				r, err := http.NewRequestWithContext(ctx, method, g.Endpoint+"/v2/keys/broken?value=x", body)
-				if err != nil {
-					t.Fatal(err)
-				}
+				must.Succeed(t, err)
 				r.ContentLength = length
 				r.Header.Set("Content-Type", kind)
 				done := make(chan error, 1)
@@ -133,9 +113,7 @@ func TestAStreamThatBreaksOffWritesNothing(t *testing.T) {
 					}
 					done <- err
 				}()
-				if _, err := io.WriteString(sent, "value=x"); err != nil {
-					t.Fatal(err)
-				}
+				must.Return(t)(io.WriteString(sent, "value=x"))
 				cancel()
 				if err := <-done; !errors.Is(err, context.Canceled) {
 					t.Errorf("%s, %q, length %d: %v", method, kind, length, err)

@@ -4,8 +4,8 @@ package hostile
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -18,6 +18,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -32,34 +33,40 @@ func contained(t *testing.T, mib int) string {
 	return program
 }
 
-// greed is one kind of request that takes memory.
-type greed func(r *rand.Rand, value string) (method, key string, form url.Values)
+// greed is one kind of request that takes memory. The value and the form are encoded already.
+type greed func(r *rand.Rand, value string) (method, key, form string)
 
 func someKey(r *rand.Rand) string { return fmt.Sprintf("/%d/%d", r.IntN(3), r.IntN(20)) }
 
 var greeds = []greed{
-	func(_ *rand.Rand, v string) (string, string, url.Values) { return "PUT", "/one", keys.Form("value", v) },
-	func(r *rand.Rand, v string) (string, string, url.Values) {
-		return "PUT", someKey(r), keys.Form("value", v)
+	func(_ *rand.Rand, v string) (_, _, _ string) { return "PUT", "/one", "value=" + v },
+	func(r *rand.Rand, v string) (_, _, _ string) { return "PUT", someKey(r), "value=" + v },
+	func(_ *rand.Rand, v string) (_, _, _ string) { return "POST", "/0", "value=" + v },
+	func(_ *rand.Rand, v string) (_, _, _ string) { return "POST", "/1", "ttl=2&value=" + v },
+	func(r *rand.Rand, v string) (_, _, _ string) { return "PUT", someKey(r), "value=v&prevValue=" + v },
+	func(r *rand.Rand, _ string) (_, _, _ string) { return "PUT", someKey(r), "rewriter=true&ttl=600" },
+	func(r *rand.Rand, _ string) (_, _, _ string) { return "DELETE", someKey(r), "" },
+	func(r *rand.Rand, _ string) (_, _, _ string) { return "GET", someKey(r), "" },
+	func(r *rand.Rand, _ string) (_, _, _ string) {
+		return "POST", fmt.Sprint("/2/d", r.Int(), strings.Repeat("/d", 1<<r.IntN(12))), ""
 	},
-	func(_ *rand.Rand, v string) (string, string, url.Values) { return "POST", "/0", keys.Form("value", v) },
-	func(_ *rand.Rand, v string) (string, string, url.Values) {
-		return "POST", "/1", keys.Form("value", v, "ttl", "2")
+	func(*rand.Rand, string) (_, _, _ string) {
+		return "POST", "/2/" + strings.Repeat("long", 5000), "ttl=600"
 	},
-	func(r *rand.Rand, v string) (string, string, url.Values) {
-		return "PUT", someKey(r), keys.Form("value", "v", "prevValue", v)
-	},
-	func(r *rand.Rand, _ string) (string, string, url.Values) {
-		return "PUT", someKey(r), keys.Form("refresh", "true", "ttl", "600")
-	},
-	func(r *rand.Rand, _ string) (string, string, url.Values) { return "DELETE", someKey(r), nil },
-	func(r *rand.Rand, _ string) (string, string, url.Values) { return "GET", someKey(r), nil },
-	func(r *rand.Rand, _ string) (string, string, url.Values) {
-		return "POST", fmt.Sprint("/2/d", r.Int(), strings.Repeat("/d", 1<<r.IntN(12))), nil
-	},
-	func(*rand.Rand, string) (string, string, url.Values) {
-		return "POST", "/2/" + strings.Repeat("long", 5000), keys.Form("ttl", "600")
-	},
+}
+
+// discard sends a request, and reads the answer without the cost of keeping or decoding it. It returns
+// the status, or 0, because a refusal may cut a long request short.
+func discard(c *http.Client, method, url, kind, body string) int {
+	r, _ := http.NewRequest(method, url, strings.NewReader(body)) // the URL is valid
+	r.Header.Set("Content-Type", kind)
+	answer, err := c.Do(r)
+	if err != nil {
+		return 0
+	}
+	defer answer.Body.Close()
+	_, _ = io.Copy(io.Discard, answer.Body)
+	return answer.StatusCode
 }
 
 // neighbour sends some kinds of greedy requests on a few connections, with about so many MiB in all.
@@ -69,15 +76,17 @@ func neighbour(t *testing.T, r *rand.Rand, endpoint string, mib int) {
 	value := strings.Repeat(filler, []int{4 << 10, 33 << 10, 100 << 10, 1 << 20, 1 << 20}[r.IntN(5)])
 	kinds, clients := r.Perm(len(greeds))[:1+r.IntN(5)], 1<<r.IntN(5)
 	t.Logf("kinds %v, %d clients, %d bytes of %q", kinds, clients, len(value), filler)
-	c := keys.New(endpoint, clients+1)
+	encoded := url.QueryEscape(value)
+	web := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients + 1}}
+	c := keys.Through(web, endpoint)
 	defer c.Close()
 	var sending sync.WaitGroup
 	for client := range clients {
 		r := rand.New(rand.NewPCG(r.Uint64(), 0))
 		sending.Go(func() {
 			for i := range min(mib<<20/len(value), 3000) / clients {
-				method, key, form := greeds[kinds[r.IntN(len(kinds))]](r, value)
-				_, _ = c.Do(t.Context(), method, "/v2/keys/greedy"+key, form) // a refusal may cut a long request short
+				method, key, form := greeds[kinds[r.IntN(len(kinds))]](r, encoded)
+				discard(web, method, endpoint+"/v2/keys/greedy"+key, server.FormType, form)
 				if client > 0 || i%10 > 0 {
 					continue
 				}
@@ -134,7 +143,7 @@ func TestNoClientEndsAContainer(t *testing.T) {
 // TestNoClientEndsAClusterOfContainers: that holds for followers too, and for one whose full tree is
 // replaced by a snapshot.
 func TestNoClientEndsAClusterOfContainers(t *testing.T) {
-	r, c := greedSeed(t), cluster.Start(t, cluster.Options{Size: 3, Steady: true, Args: []string{"--memory-limit", "40"}}) // as in 64 MiB
+	r, c := greedSeed(t), cluster.Start(t, cluster.Options{Size: 3, Steady: true, Direct: true, Args: []string{"--memory-limit", "40"}}) // as in 64 MiB
 	leader := c.AwaitLeader()
 	for _, m := range c.Without(leader) {
 		m.Kill()
@@ -153,10 +162,7 @@ func TestNoClientEndsAClusterOfContainers(t *testing.T) {
 		fillUp(t, through.Endpoint)
 		late.Start()
 		want := through.MustPut("/service/round", fmt.Sprint(r.Int())).Node.Value
-		server.Until(t, "the late member has caught up", func() bool {
-			a, err := late.Get("/service/round")
-			return err == nil && a.OK() && a.Node.Value == want
-		})
+		server.Until(t, "the late member has caught up", func() bool { return late.Value("/service/round") == want })
 	}
 }
 
@@ -195,29 +201,24 @@ func TestCrowdsInAFullContainer(t *testing.T) {
 	crowd(800, "/small", keys.Form("value", large[:30000]), func(a *keys.Answer) bool { return a.OK() || a.Status == 403 || a.Status == 503 })
 
 	// Each answer that nobody reads keeps a value that is no longer in the tree.
+	writer := server.HTTPClient(nil)
+	escaped := "value=" + strings.Repeat("%01", 900<<10)
 	for i := range 60 {
-		stalled, err := net.Dial("tcp", strings.TrimPrefix(s.Endpoint, "http://"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer stalled.Close()
+		stalled := server.Dial(t, s.Endpoint)
 		fmt.Fprintf(stalled, "%s /v2/keys/greedy/k?wait=%t HTTP/1.1\r\nHost: a\r\n\r\n", []string{"GET", "DELETE"}[i%2], i%2 == 0)
-		if _, err := stalled.Read(make([]byte, 1)); err != nil {
-			t.Fatal(err)
+		must.Return(t)(stalled.Read(make([]byte, 1)))
+		if discard(writer, "PUT", s.Endpoint+"/v2/keys/greedy/k", server.FormType, escaped) == 0 {
+			t.Fatalf("write %d got no answer", i)
 		}
-		server.Do(t, s.Endpoint, "PUT", "/v2/keys/greedy/k", "value", strings.Repeat("\x01", 900<<10))
+		writer.CloseIdleConnections()
 	}
 
 	for i := 0; ; i++ {
 		role := fmt.Sprintf(`{"role":"r%d","permissions":{"kv":{"read":["/%s"]}}}`, i, large[:30000])
-		r, _ := http.NewRequestWithContext(t.Context(), "PUT", fmt.Sprint(s.Endpoint, "/v2/auth/roles/r", i), strings.NewReader(role))
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if resp.Body.Close(); resp.StatusCode != http.StatusCreated {
-			if resp.StatusCode != http.StatusServiceUnavailable || i < 50 {
-				t.Errorf("role %d: %s", i, resp.Status)
+		status := discard(writer, "PUT", fmt.Sprint(s.Endpoint, "/v2/auth/roles/r", i), "application/json", role)
+		if status != http.StatusCreated {
+			if status != http.StatusServiceUnavailable || i < 50 {
+				t.Errorf("role %d: status %d", i, status)
 			}
 			return
 		}

@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
+
+	"pando/test/harness/must"
 )
 
 // Each reader begins another state of one directory, and stops. A reader of keys that nobody
@@ -19,9 +20,7 @@ func TestSlowReadersKeepBoundedMemory(t *testing.T) {
 	fill := func(dir string) {
 		writer := g.dial()
 		for i := range 200 {
-			if err := writer.put(fmt.Sprint(dir, "/", i), 50_000); err != nil {
-				t.Fatal(err)
-			}
+			writer.put(fmt.Sprint(dir, "/", i), 50_000)
 		}
 	}
 	begin := func(target string) *http.Response {
@@ -58,10 +57,7 @@ func TestSlowReadersKeepBoundedMemory(t *testing.T) {
 
 // ticks is the CPU time of the process, in hundredths of a second.
 func (g *rig) ticks() int {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", g.PID()))
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	stat := must.Read(g.t, fmt.Sprintf("/proc/%d/stat", g.PID()))
 	n, _ := strconv.Atoi(strings.Fields(string(stat))[13]) // the kernel writes a number
 	return n
 }

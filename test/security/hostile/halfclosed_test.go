@@ -4,10 +4,10 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
 
@@ -24,27 +24,11 @@ func TestWhoHasClosedItsSideIsAnswered(t *testing.T) {
 		{"PUT /v2/auth/roles/r", length(`{"role":"r"}`)},
 	} {
 		for _, protocol := range []string{" HTTP/1.1\r\nHost: h\r\n", " HTTP/1.0\r\n"} {
-			for _, server := range []*rig{g, secure} {
+			for port, trust := range map[*rig]*tls.Config{g: nil, secure: trust} {
 				for range 5 {
-					c, err := net.Dial("tcp", strings.TrimPrefix(strings.TrimPrefix(server.Endpoint, "https://"), "http://"))
-					if err != nil {
-						t.Fatal(err)
-					}
-					var half interface {
-						io.ReadWriteCloser
-						CloseWrite() error
-					} = c.(*net.TCPConn)
-					if server == secure {
-						config := trust.Clone()
-						config.ServerName = "127.0.0.1"
-						half = tls.Client(c, config)
-					}
-					if _, err := io.WriteString(half, request.line+protocol+request.rest); err != nil {
-						t.Fatal(err)
-					}
-					if err := half.CloseWrite(); err != nil {
-						t.Fatal(err)
-					}
+					half := port.open(trust)
+					must.Return(t)(io.WriteString(half, request.line+protocol+request.rest))
+					must.Succeed(t, half.CloseWrite())
 					if all, err := io.ReadAll(half); err != nil || !strings.HasPrefix(string(all), "HTTP/1.") {
 						t.Fatalf("%s%s: %.100q, %v", request.line, strings.TrimSpace(protocol), all, err)
 					}

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/test/harness/certs"
+	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -19,15 +20,7 @@ import (
 func (c *client) get(target string) (int, string) {
 	c.t.Helper()
 	c.send("GET " + target + host + "\r\n")
-	resp, err := http.ReadResponse(c.r, nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return resp.StatusCode, string(body)
+	return c.answer()
 }
 
 // isClosed waits for the end of a connection on which nothing comes.
@@ -90,36 +83,15 @@ func TestConnectionsBeyondTheLimitAreToldSo(t *testing.T) {
 
 // secured is a server with TLS, and a way to its HTTP/2.
 func secured(t *testing.T, flags ...string) (g *rig, trust *tls.Config) {
-	ca := certs.NewAuthority(t, "ca")
-	pair := ca.Sign(t, certs.Leaf{Name: "server"})
-	trust = &tls.Config{RootCAs: ca.Pool()}
-	s := server.Start(t, server.Options{TLS: trust, Args: append(flags, "--cert-file", pair.Cert, "--key-file", pair.Key)})
-	return &rig{s, t}, trust
-}
-
-// connection is a client with a connection of its own, if it is not told to open more.
-func connection(t *testing.T, trust *tls.Config, http2 bool) *http.Client {
-	p := new(http.Protocols)
-	p.SetHTTP1(!http2)
-	p.SetHTTP2(http2)
-	tr := &http.Transport{TLSClientConfig: trust.Clone(), Protocols: p}
-	t.Cleanup(tr.CloseIdleConnections)
-	return &http.Client{Transport: tr, Timeout: time.Minute}
+	o := server.Secure(t, flags...)
+	return &rig{server.Start(t, o), t}, o.TLS
 }
 
 // The watchers of both protocols share one limit.
 func TestWatchersBeyondTheLimitAreToldSo(t *testing.T) {
 	g, trust := secured(t, "--max-watchers", "3")
-	one, two := connection(t, trust, false), connection(t, trust, true)
-	watch := func(c *http.Client) *http.Response {
-		t.Helper()
-		resp, err := c.Get(g.Endpoint + "/v2/keys/k?wait=true")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { resp.Body.Close() })
-		return resp
-	}
+	one, two := server.HTTPClient(trust), server.HTTP2Client(trust)
+	watch := func(c *http.Client) *http.Response { return server.Open(t, c, g.Endpoint+"/v2/keys/k?wait=true") }
 	var open []*http.Response
 	for _, c := range []*http.Client{one, one, two} {
 		resp := watch(c)
@@ -150,19 +122,15 @@ func TestWatchersBeyondTheLimitAreToldSo(t *testing.T) {
 // What is more than a connection of HTTP/2 may have under way goes over another one.
 func TestStreamsOfAConnection(t *testing.T) {
 	g, trust := secured(t, "--max-concurrent-streams", "2")
-	c := connection(t, trust, true)
+	c := server.HTTP2Client(trust)
 	dialled := 0
 	for i, want := range []int{1, 1, 2} {
-		r, err := http.NewRequest("GET", g.Endpoint+"/v2/keys/k?wait=true", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		r, err := http.NewRequestWithContext(server.Context(t), "GET", g.Endpoint+"/v2/keys/k?wait=true", nil)
+		must.Succeed(t, err)
 		resp, err := c.Do(r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
 			ConnectDone: func(string, string, error) { dialled++ },
 		})))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		defer resp.Body.Close()
 		if resp.StatusCode != 200 || dialled != want {
 			t.Errorf("watch %d: %s, %d connections, want %d", i, resp.Status, dialled, want)
@@ -173,18 +141,14 @@ func TestStreamsOfAConnection(t *testing.T) {
 // Long heads share a budget of memory for as long as their requests last; over HTTP/2 there is an answer for those beyond it.
 func TestLongHeadsShareABudget(t *testing.T) {
 	g, trust := secured(t)
-	c := connection(t, trust, true)
+	c := server.HTTP2Client(trust)
 	watch := func(size int) (int, string) {
 		t.Helper()
-		r, err := http.NewRequest("GET", g.Endpoint+"/v2/keys/k?wait=true", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		r, err := http.NewRequestWithContext(server.Context(t), "GET", g.Endpoint+"/v2/keys/k?wait=true", nil)
+		must.Succeed(t, err)
 		r.Header.Set("X", strings.Repeat("x", size))
 		resp, err := c.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		t.Cleanup(func() { resp.Body.Close() })
 		if resp.StatusCode == 200 {
 			return 200, ""
@@ -274,19 +238,11 @@ func (g *rig) inTime(head *timing.Timer, request string, status int) (*client, e
 
 // A write that cannot be carried out is given up after --request-timeout.
 func TestRequestTimeout(t *testing.T) {
-	peer, other := server.FreeAddr(t), server.FreeAddr(t)
-	s := server.Launch(t, server.Options{Client: server.FreeAddr(t), Peer: peer, Args: []string{
-		"--initial-cluster", "default=http://" + peer + ",other=http://" + other, "--request-timeout", "200",
-		"--election-timeout", "50000", // the default request timeout would outlast the test's patience
-	}})
-	g := &rig{s, t}
-	server.Until(t, "it listens", func() bool {
-		c, err := dialTo(g.Endpoint)
-		if err == nil {
-			c.Close()
-		}
-		return err == nil
-	})
+	m := cluster.New(t, cluster.Options{Size: 2, Direct: true}).Members()[0]
+	// With this election timeout, the default request timeout would outlast the test's patience.
+	m.Launch("--request-timeout", "200", "--election-timeout", "50000")
+	server.AwaitAnswer(t, m.Endpoint+"/livez", 200, "")
+	g := &rig{m.Process(), t}
 	began := time.Now()
 	if status := g.ask("PUT /v2/keys/k" + host + form + "Content-Length: 7\r\n\r\nvalue=x"); status != 500 {
 		t.Error(status)

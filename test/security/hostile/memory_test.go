@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"pando/test/harness/server"
 )
 
 // TestMemoryUnderAttack measures the most memory that the process ever had while everything hostile goes on at once: heads that
@@ -17,9 +19,7 @@ func TestMemoryUnderAttack(t *testing.T) {
 	g := newRig(t)
 	writer := g.dial()
 	for i := range 30 {
-		if err := writer.put(fmt.Sprintf("dir/k%d", i), 100_000); err != nil {
-			t.Fatal(err)
-		}
+		writer.put(fmt.Sprintf("dir/k%d", i), 100_000)
 	}
 	idle := g.memory("VmHWM")
 	headers := func(bytes int) string { // distinct ones cost most
@@ -51,11 +51,7 @@ func TestMemoryUnderAttack(t *testing.T) {
 		{"long heads of peers", g.Peer, "POST /raft" + host + long, 50},
 	} {
 		for range attack.connections {
-			c, err := dialTo(attack.url)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { c.Close() })
+			c := server.Dial(t, attack.url)
 			all.Go(func() { _, _ = io.WriteString(c, attack.bytes) }) // as much as is taken
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -35,7 +36,7 @@ func TestHalfOfTheWatchersGoAway(t *testing.T) {
 	for _, c := range g.watch(100, "") { // what is allocated once, is
 		c.Close()
 	}
-	server.Until(t, "the first have left", func() bool { return server.Watchers(g.t, g.Endpoint) == 0 })
+	server.AwaitWatchers(t, g.Endpoint, 0)
 	memory, sockets := g.rss(), g.sockets()
 	clients := g.watch(n, "")
 	grown := g.rss() - memory
@@ -45,35 +46,29 @@ func TestHalfOfTheWatchersGoAway(t *testing.T) {
 	}
 	var stay []*client
 	for i, c := range clients {
-		tcp := c.Conn.(interface {
-			CloseWrite() error
-			SetLinger(int) error
-		})
 		switch i % 8 {
 		case 0:
 			c.Close()
 		case 1:
-			_ = tcp.SetLinger(0)
+			_ = c.SetLinger(0)
 			c.Close()
 		case 2:
-			_ = tcp.CloseWrite()
+			_ = c.CloseWrite()
 		case 3:
 			c.send("GET /v2/keys/early" + host + "\r\n")
-			_ = tcp.SetLinger(0)
+			_ = c.SetLinger(0)
 			c.Close()
 		default:
 			stay = append(stay, c)
 		}
 	}
-	server.Until(t, "half of them have left", func() bool { return server.Watchers(g.t, g.Endpoint) == len(stay) })
+	server.AwaitWatchers(t, g.Endpoint, len(stay))
 	if status := g.ask("PUT /v2/keys/crowd" + host + form + "Content-Length: 7\r\n\r\nvalue=x"); status != 201 {
 		t.Fatal(status)
 	}
 	for _, c := range stay {
 		size, rest := 0, ""
-		if _, err := fmt.Fscanf(c.r, "%x\r\n", &size); err != nil {
-			t.Fatal(err)
-		}
+		must.Return(t)(fmt.Fscanf(c.r, "%x\r\n", &size))
 		event := make([]byte, size)
 		if _, err := io.ReadFull(c.r, event); err != nil || !strings.Contains(string(event), `"action":"set"`) {
 			t.Fatalf("%q, %v", event, err)
@@ -123,9 +118,7 @@ func TestStreamsThatNobodyReads(t *testing.T) {
 	}()
 	writer := g.dial()
 	for range events {
-		if err := writer.put("crowd", size); err != nil {
-			t.Fatal(err)
-		}
+		writer.put("crowd", size)
 	}
 	if n := <-heard; n < events*size {
 		t.Errorf("who reads got %d bytes", n)

@@ -2,7 +2,6 @@ package hostile
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -10,8 +9,8 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -46,9 +45,7 @@ func (g *rig) sockets() int {
 	g.t.Helper()
 	dir := fmt.Sprintf("/proc/%d/fd", g.PID())
 	files, err := os.ReadDir(dir)
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	must.Succeed(g.t, err)
 	n := 0
 	for _, f := range files {
 		// A file that is gone by now is no socket.
@@ -61,28 +58,15 @@ func (g *rig) sockets() int {
 
 // client is one connection.
 type client struct {
-	net.Conn
+	*net.TCPConn
 	r *bufio.Reader
 	t *testing.T
 }
 
 func (g *rig) dial() *client {
 	g.t.Helper()
-	c, err := dialTo(g.Endpoint)
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	g.t.Cleanup(func() { c.Close() })
+	c := server.Dial(g.t, g.Endpoint)
 	return &client{c, bufio.NewReader(c), g.t}
-}
-
-// dialTo connects to one of the two ports for a minute.
-func dialTo(url string) (net.Conn, error) {
-	c, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
-	if err == nil {
-		err = c.SetDeadline(time.Now().Add(time.Minute))
-	}
-	return c, err
 }
 
 // send writes a request, or as much of it as the server takes.
@@ -92,9 +76,7 @@ func (c *client) send(s string) { _, _ = io.WriteString(c, s) }
 func (c *client) status() int {
 	c.t.Helper()
 	resp, err := http.ReadResponse(c.r, nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	must.Succeed(c.t, err)
 	return resp.StatusCode
 }
 
@@ -107,28 +89,24 @@ func (g *rig) ask(request string) int {
 	return c.status()
 }
 
+// answer reads a whole answer, and returns its status and body.
+func (c *client) answer() (int, string) {
+	c.t.Helper()
+	resp, err := http.ReadResponse(c.r, nil)
+	must.Succeed(c.t, err)
+	body, err := io.ReadAll(resp.Body)
+	must.Succeed(c.t, err)
+	return resp.StatusCode, string(body)
+}
+
 // put writes a value of a size on a connection that is there.
-func (c *client) put(key string, size int) error {
+func (c *client) put(key string, size int) {
+	c.t.Helper()
 	body := "value=" + strings.Repeat("v", size)
 	c.send("PUT /v2/keys/" + key + host + form + fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body)) + body)
 	resp, err := http.ReadResponse(c.r, nil)
-	if err != nil {
-		return err
+	must.Succeed(c.t, err)
+	if _, err := io.Copy(io.Discard, resp.Body); err != nil || resp.StatusCode >= 300 {
+		c.t.Fatalf("PUT %s: %s, %v", key, resp.Status, err)
 	}
-	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
-		return err
-	}
-	if resp.StatusCode >= 300 {
-		return errors.New(resp.Status)
-	}
-	return nil
-}
-
-// stored is what a member that may not listen yet has at a key.
-func (g *rig) stored(key string) string {
-	_, body, err := server.Fetch(http.DefaultClient, http.MethodGet, g.Endpoint+"/v2/keys/"+key, "")
-	if err != nil {
-		return err.Error()
-	}
-	return body
 }

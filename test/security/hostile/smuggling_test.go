@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
+
+	"pando/test/harness/must"
+	"pando/test/harness/server"
 )
 
 // last is the request behind each case: it is answered if the connection goes on, and ends it.
@@ -18,11 +22,7 @@ const last = "GET /version HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"
 const hidden = "PUT /v2/keys/victim HTTP/1.1\r\nHost: h\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 10\r\n\r\nvalue=evil"
 
 // exchange may be called from any goroutine. It sends bytes, and then last, and returns the statuses of all answers until the server closes.
-func exchange(url, raw string) string {
-	c, err := dialTo(url)
-	if err != nil {
-		return err.Error()
-	}
+func exchange(c net.Conn, raw string) string {
 	defer c.Close()
 	go func() { _, _ = io.WriteString(c, raw+last) }() // as much as is taken
 	r := bufio.NewReader(c)
@@ -100,14 +100,15 @@ func TestRequestsCannotBeSmuggled(t *testing.T) {
 		{"HTTP/0.9", "GET /v2/keys/k\r\n\r\n" + hidden, "400"},
 		{"a later protocol", "GET /v2/keys/k HTTP/3.7\r\nHost: h\r\n\r\n" + hidden, "505"},
 	} {
+		conn := g.dial()
 		all.Go(func() { // net/http takes half a second to end a connection well
-			if got := exchange(g.Endpoint, c.raw); got != c.want {
+			if got := exchange(conn, c.raw); got != c.want {
 				t.Errorf("%s: %s, want %s", c.name, got, c.want)
 			}
 		})
 	}
 	all.Wait()
-	if body := g.stored("victim"); !strings.Contains(body, `"errorCode":100`) {
+	if body := server.Get(t, g.Endpoint+"/v2/keys/victim"); !strings.Contains(body, `"errorCode":100`) {
 		t.Errorf("a hidden request was carried out: %s", body)
 	}
 }
@@ -136,23 +137,19 @@ func TestTargetsAndHosts(t *testing.T) {
 		{"headers of 1.2 MB", "GET /version" + host + strings.Repeat("X: "+strings.Repeat("x", 60_000)+"\r\n", 20) + "\r\n", "431"},
 	} {
 		for _, url := range []string{g.Endpoint, g.Peer} {
-			if got := strings.Replace(exchange(url, c.raw), "307", "301", 1); got != c.want {
+			if got := strings.Replace(exchange(server.Dial(t, url), c.raw), "307", "301", 1); got != c.want {
 				t.Errorf("%s, %s: %s, want %s", url, c.name, got, c.want)
 			}
 		}
 	}
-	if got := exchange(g.Endpoint, "GET /version"+host+strings.Repeat(many.String(), 100)+"\r\n"); got != "" {
+	if got := exchange(g.dial(), "GET /version"+host+strings.Repeat(many.String(), 100)+"\r\n"); got != "" {
 		t.Errorf("200,000 headers are answered: %s", got)
 	}
 	for _, url := range []string{g.Endpoint, g.Peer} {
 		r, err := http.NewRequest("GET", url+"//evil.example/..//evil.example/", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		resp, err := http.DefaultTransport.RoundTrip(r) // follows nothing
-		if err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, err)
 		resp.Body.Close()
 		if to := resp.Header.Get("Location"); to != "/evil.example/" {
 			t.Errorf("%s: sent elsewhere: %q", url, to)
@@ -172,8 +169,9 @@ func TestThePeerPortCannotBeSmuggledThrough(t *testing.T) {
 			"almost chunked":      "Transfer-Encoding: xchunked\r\n\r\n2\r\nxx\r\n0\r\n\r\n" + hidden,
 			"a blank before":      "Transfer-Encoding : chunked\r\n\r\n2\r\nxx\r\n0\r\n\r\n" + hidden,
 		} {
+			conn := server.Dial(t, g.Peer)
 			all.Go(func() {
-				if got := exchange(g.Peer, "POST "+path+host+rest); strings.Contains(got, " ") || got == "" {
+				if got := exchange(conn, "POST "+path+host+rest); strings.Contains(got, " ") || got == "" {
 					t.Errorf("%s, %s: %s, want one answer", path, name, got)
 				}
 			})

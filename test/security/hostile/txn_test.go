@@ -4,7 +4,6 @@ package hostile
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -35,15 +34,7 @@ func TestNoTransactionEndsAContainer(t *testing.T) {
 	} {
 		var sending sync.WaitGroup
 		body := `{"ops":[` + strings.TrimSuffix(load.ops, ",") + "]}"
-		send := func() int {
-			answer, err := http.Post(s.Endpoint+"/v2/txn", "", strings.NewReader(body))
-			if err != nil { // a refusal may cut a long request short
-				return 0
-			}
-			defer answer.Body.Close()
-			_, _ = io.Copy(io.Discard, answer.Body)
-			return answer.StatusCode
-		}
+		send := func() int { return discard(http.DefaultClient, "POST", s.Endpoint+"/v2/txn", "", body) }
 		if status := send(); status != http.StatusOK {
 			t.Errorf("load %d: alone it gets %d", i, status)
 		}

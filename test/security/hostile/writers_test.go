@@ -2,7 +2,6 @@ package hostile
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -12,29 +11,16 @@ import (
 )
 
 // asRoot is a PUT with a password of root.
-func asRoot(t *testing.T, password, target, body string) string {
-	t.Helper()
-	r, err := http.NewRequest(http.MethodPut, "http://h"+target, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.SetBasicAuth("root", password)
-	var text strings.Builder
-	if err := r.Write(&text); err != nil {
-		t.Fatal(err)
-	}
-	return text.String()
+func asRoot(password, target, body string) string {
+	login := "Authorization: " + server.BasicAuth("root:"+password) + "\r\n"
+	return "PUT " + target + host + login + fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body)) + body
 }
 
 // hears reads a whole answer, whose body has to contain a text.
 func (c *client) hears(want string) {
 	c.t.Helper()
-	resp, err := http.ReadResponse(c.r, nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if body, err := io.ReadAll(resp.Body); err != nil || !strings.Contains(string(body), want) {
-		c.t.Fatalf("%s %s (%v), want %s", resp.Status, body, err, want)
+	if status, body := c.answer(); !strings.Contains(body, want) {
+		c.t.Fatalf("%d %s, want %s", status, body, want)
 	}
 }
 
@@ -45,7 +31,7 @@ func TestPasswordsAmongManyWriters(t *testing.T) {
 	g := newRig(t)
 	admin := func(target, body string) {
 		t.Helper()
-		if status := g.ask(asRoot(t, "first", target, body)); status > http.StatusCreated {
+		if status := g.ask(asRoot("first", target, body)); status > http.StatusCreated {
 			t.Fatalf("%s: %d", target, status)
 		}
 	}
@@ -56,7 +42,7 @@ func TestPasswordsAmongManyWriters(t *testing.T) {
 		writers[i] = g.dial()
 	}
 	create := func(password, key string) string {
-		return asRoot(t, password, "/v2/keys"+key+"?prevExist=false", "value=1")
+		return asRoot(password, "/v2/keys"+key+"?prevExist=false", "value=1")
 	}
 	allWrite := func(password string) {
 		for round := range 20 {
