@@ -65,18 +65,10 @@ func (a v2) leader() (name string, ends time.Time, err error) {
 
 // ask reads the leader's key from one Pando.
 func (a v2) ask(p *cluster.Member) (name string, ends time.Time, err error) {
-	req, err := http.NewRequest(http.MethodGet, p.Endpoint+"/v2/keys"+leaderKey, nil)
+	text, err := server.FetchOK(client, http.MethodGet, p.Endpoint+"/v2/keys"+leaderKey, "",
+		"Authorization", server.BasicAuth("patroni:secret"))
 	if err != nil {
 		return "", ends, err
-	}
-	req.SetBasicAuth("patroni", "secret")
-	resp, err := client.Do(req)
-	if err != nil {
-		return "", ends, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return "", ends, errors.New(resp.Status)
 	}
 	var answer struct {
 		Node struct {
@@ -84,7 +76,7 @@ func (a v2) ask(p *cluster.Member) (name string, ends time.Time, err error) {
 			Expiration time.Time
 		}
 	}
-	err = json.NewDecoder(resp.Body).Decode(&answer)
+	err = json.Unmarshal([]byte(text), &answer)
 	return answer.Node.Value, answer.Node.Expiration, err
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 // TestPatroniLiveMove exchanges the three members of a running etcd 3.4 for Pandos, without
@@ -17,7 +18,7 @@ func TestPatroniLiveMove(t *testing.T) {
 	t.Parallel()
 	need.Test(t, need.Program("etcd"))
 	path, _ := exec.LookPath("etcd") // it is there
-	etcds := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.At(t, path), Args: []string{"--enable-v2"}})
+	etcds := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Binary: cluster.At(t, path), Args: []string{"--enable-v2"}})
 	databases := []*database{newDatabase(t, etcds, newV3(t, etcds), 1), newDatabase(t, etcds, v2{t, etcds}, 1)}
 	for _, d := range databases {
 		d.step("bootstrap with "+d.api.name()+":", d.bootstrap)
@@ -43,24 +44,10 @@ func TestPatroniLiveMove(t *testing.T) {
 // keepWriting writes to the leader until stop is called. A write that fails fails the test.
 func (d *database) keepWriting() (stop func()) {
 	d.write("CREATE TABLE beats (at timestamptz)")
-	leader, writes, stopped, ended := d.leader, 0, make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		for tick := time.Tick(500 * time.Millisecond); ; writes++ {
-			if out, err := leader.sql("INSERT INTO beats VALUES (now())"); err != nil {
-				d.t.Errorf("%s: write %d: %v\n%s", d.api.name(), writes, err, out)
-				return
-			}
-			select {
-			case <-tick:
-			case <-stopped:
-				return
-			}
+	leader := d.leader
+	return server.Repeat(d.t, 500*time.Millisecond, func(n int) {
+		if out, err := leader.sql("INSERT INTO beats VALUES (now())"); err != nil {
+			d.t.Errorf("%s: write %d: %v\n%s", d.api.name(), n, err, out)
 		}
-	}()
-	return func() {
-		close(stopped)
-		<-ended
-		d.t.Logf("%s: %d writes", d.api.name(), writes)
-	}
+	})
 }

@@ -5,18 +5,17 @@ package patroni
 import (
 	_ "embed"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
-	"strings"
 	"syscall"
 	"testing"
 	"text/template"
 	"time"
 
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 )
 
 //go:embed patroni.yml.tmpl
@@ -130,20 +129,8 @@ var client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{D
 
 // setTTL changes the TTL in the configuration that all members share.
 func (m *member) setTTL(ttl time.Duration) error {
-	change := strings.NewReader(fmt.Sprintf(`{"ttl":%v}`, ttl.Seconds()))
-	req, err := http.NewRequest(http.MethodPatch, "http://"+m.REST+"/config", change)
-	if err != nil {
-		return err
-	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return errors.New(resp.Status)
-	}
-	return nil
+	_, err := server.FetchOK(client, http.MethodPatch, "http://"+m.REST+"/config", fmt.Sprintf(`{"ttl":%v}`, ttl.Seconds()))
+	return err
 }
 
 // status asks the member's Patroni.

@@ -18,7 +18,7 @@ func TestMain(m *testing.M) {
 
 func TestPatroni(t *testing.T) {
 	t.Parallel()
-	pandos := cluster.Start(t, cluster.Options{Size: 3})
+	pandos := cluster.Start(t, cluster.Options{Size: 3, Direct: true})
 	d := newDatabase(t, pandos, v2{t, pandos}, 3)
 	d.step("bootstrap", d.bootstrap)
 	d.step("switchover", d.switchover)
@@ -30,7 +30,7 @@ func TestPatroni(t *testing.T) {
 // TestPatroniEtcd3 has users from the beginning: Patroni 3.0 does not log in when it is refused to renew its lease.
 func TestPatroniEtcd3(t *testing.T) {
 	t.Parallel()
-	pandos := cluster.Start(t, cluster.Options{Size: 3})
+	pandos := cluster.Start(t, cluster.Options{Size: 3, Direct: true})
 	a := newV3(t, pandos)
 	a.enableAuth()
 	d := newDatabase(t, pandos, a, 3)

@@ -15,7 +15,7 @@ import (
 // its members use different APIs, and take the leader's key from each other.
 func TestPatroniShared(t *testing.T) {
 	t.Parallel()
-	pandos := cluster.Start(t, cluster.Options{Size: 3})
+	pandos := cluster.Start(t, cluster.Options{Size: 3, Direct: true})
 	d := newDatabase(t, pandos, v2{t, pandos}, 2)
 	d.watchForTwoLeaders()
 	d.step("bootstrap with etcd:", d.bootstrap)
