@@ -92,20 +92,9 @@ func goTool(dir string, args ...string) (string, error) {
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", &goToolError{args: args, output: stderr.String(), err: err}
+		return "", fmt.Errorf("%s: %w\n%s", cmd, err, &stderr)
 	}
 	return strings.TrimSpace(string(out)), nil
-}
-
-// goToolError is a failed go command with what it printed on standard error.
-type goToolError struct {
-	args   []string
-	output string
-	err    error
-}
-
-func (e *goToolError) Error() string {
-	return "go " + strings.Join(e.args, " ") + ": " + e.err.Error() + "\n" + e.output
 }
 
 // buildGoPrograms builds the programs of the module in golang, once.

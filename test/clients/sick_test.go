@@ -5,7 +5,6 @@ package clients
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -174,10 +173,10 @@ func (w *ward) curl(address string) func(string, string) []string {
 }
 
 func (w *ward) startProxy() (address string) {
-	address = server.FreeAddr(w.T)
-	w.startListener(address, server.Build(w.T), "--proxy", "on", "--data-dir", w.T.TempDir(), "--peer-trusted-ca-file", w.ca,
-		"--listen-client-urls", "http://"+address, "--initial-cluster", w.Cluster.InitialCluster())
-	return address
+	o := server.Proxy(w.Cluster.InitialCluster(), "--peer-trusted-ca-file", w.ca)
+	o.Client = server.FreeAddr(w.T)
+	server.Start(w.T, o)
+	return o.Client
 }
 
 func (w *ward) startNginx() (address string) {
@@ -190,20 +189,7 @@ func (w *ward) startNginx() (address string) {
 		"proxy_next_upstream error timeout http_503; } } }"
 	file := filepath.Join(dir, "nginx.conf")
 	must.Succeed(w.T, os.WriteFile(file, []byte(text), 0o600))
-	w.startListener(address, "nginx", "-p", dir, "-e", "stderr", "-c", file)
+	server.LaunchCommand(w.T, "nginx", exec.Command("nginx", "-p", dir, "-e", "stderr", "-c", file))
+	server.AwaitAnswer(w.T, "http://"+address+"/version", http.StatusOK, "")
 	return address
-}
-
-// startListener runs a program until the test ends, and waits until it accepts connections.
-func (w *ward) startListener(address, program string, args ...string) {
-	cmd := exec.CommandContext(w.T.Context(), program, args...)
-	must.Succeed(w.T, cmd.Start())
-	w.T.Cleanup(func() { _ = cmd.Wait() }) // the end of the test has killed it
-	server.Eventually(w.T, program+" to listen", func() error {
-		conn, err := net.Dial("tcp", address)
-		if err != nil {
-			return err
-		}
-		return conn.Close()
-	})
 }
