@@ -190,10 +190,9 @@ func TestAnswersAreEtcds(t *testing.T) {
 	r := &requests{Rand: rand.New(rand.NewPCG(seed, 0))}
 	ours := connect(t, start(t, ""))
 	theirs := connect(t, server.Start(t, server.Options{Binary: "etcd", Args: []string{"--enable-v2"}}))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
-	defer cancel()
 	a, b := pb.NewKVClient(ours.ActiveConnection()), pb.NewKVClient(theirs.ActiveConnection())
 	for i := range 1500 {
+		ctx := server.Context(t)
 		if i == 700 {
 			r.leases = true
 			for _, c := range []pb.LeaseClient{pb.NewLeaseClient(ours.ActiveConnection()), pb.NewLeaseClient(theirs.ActiveConnection())} {
