@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -104,8 +105,11 @@ func TestReadersFindTheLog(t *testing.T) {
 	want.servedBy(t, server.Options{Dir: copied, Args: force})
 	must.Succeed(t, s.Stop())
 	readers := []string{"inspect", "dump-log"}
+	// inspect replays into a copy of the database, whose size depends on when its commits fall.
+	sizes := regexp.MustCompile(`bytes=\d+`)
 	for _, reader := range readers {
-		if got, want := pando(t, reader, s.Dir), pando(t, reader, s.Dir, "--wal-dir", log); got != want {
+		got, want := pando(t, reader, s.Dir), pando(t, reader, s.Dir, "--wal-dir", log)
+		if sizes.ReplaceAllString(got, "") != sizes.ReplaceAllString(want, "") {
 			t.Errorf("%s prints\n%s\nand with --wal-dir\n%s", reader, got, want)
 		}
 	}
