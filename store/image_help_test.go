@@ -98,6 +98,11 @@ func visibleState(s *Store) string {
 	due, ok := s.NextExpiration()
 	fmt.Fprintln(&b, v.Index, due, ok, v.AuthEnabled(), v.ClusterVersion(), v.Members(), s.Stats(), s.Hub().Capacity())
 	dumpNode(&b, v.Root(), "")
+	for path, expiration := range s.due.index.ByTime() {
+		if scheduled(v.Root(), path, expiration) != nil {
+			fmt.Fprintf(&b, "%q is due at %d\n", path, expiration)
+		}
+	}
 	for _, e := range s.Hub().Events() {
 		fmt.Fprintf(&b, "%s %t", e.Action, e.Refresh)
 		for n := &e.Node; n != nil; n = e.PrevNode {
