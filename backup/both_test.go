@@ -290,6 +290,7 @@ func TestSharesInACopyByEtcdctl(t *testing.T) {
 
 // TestEtcdSnapshot: a file of `etcdctl snapshot save` is inspected and restored, if it is whole.
 func TestEtcdSnapshot(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	t.Parallel()
 	for _, binary := range []string{"etcd", ""} {

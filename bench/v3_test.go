@@ -9,11 +9,13 @@ import (
 
 	"pando/bench"
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestV3OverMutualTLS runs each workload. They check their answers themselves.
 func TestV3OverMutualTLS(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	ca := certs.NewAuthority(t, "ca")
 	pair := ca.Sign(t, certs.Leaf{Name: "both"})

@@ -1,6 +1,10 @@
 package virtual
 
-import "testing"
+import (
+	"testing"
+
+	"pando/test/harness/need"
+)
 
 const (
 	avoidingOffer = "because of --avoid-leadership"
@@ -10,6 +14,7 @@ const (
 // Only the member with --avoid-leadership reaches a majority. Each offer would end in an election that
 // the same member wins again, and writes would wait for it.
 func TestLeadershipIsNotOfferedToAMemberWithoutAMajority(t *testing.T) {
+	need.Long(t)
 	run(t, usual(5), func(c *cluster) {
 		hub, others := c.members[0], c.members[1:]
 		_ = hub.stop() // it has not ended by itself
@@ -38,6 +43,7 @@ func TestLeadershipIsNotOfferedToAMemberWithoutAMajority(t *testing.T) {
 
 // Each pair of willing members is tried, because the IDs decide between equally long logs.
 func TestStoppingLeaderPrefersAWillingSuccessor(t *testing.T) {
+	need.Long(t)
 	for i := range 3 {
 		run(t, usual(3), func(c *cluster) {
 			distant := c.members[i]
@@ -60,6 +66,7 @@ func TestStoppingLeaderPrefersAWillingSuccessor(t *testing.T) {
 // The only other member without --avoid-leadership reaches just the leader, so it could not win an
 // election. Each member plays that part once, because the IDs decide between equally long logs.
 func TestStoppingLeaderSkipsAnUnfitSuccessor(t *testing.T) {
+	need.Long(t)
 	for i := range 4 {
 		run(t, usual(5), func(c *cluster) {
 			leader, unfit := c.members[4], c.members[i]

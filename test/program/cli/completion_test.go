@@ -48,6 +48,7 @@ var keyNames = []struct {
 
 // TestCompletionInBash types each line, with its Tab, into an interactive bash.
 func TestCompletionInBash(t *testing.T) {
+	need.Long(t)
 	need.Test(t, need.Program("bash"))
 	s, home := server.Start(t, server.Options{}), t.TempDir()
 	must.Succeed(t, os.Symlink(server.Build(t), filepath.Join(home, "pando")))
