@@ -35,7 +35,7 @@ export PANDO_KILLS ?= 8
 export INSTALL
 
 # How many packages run at a time, and how many tests in each. Most tests wait more than they compute.
-JOBS ?= 4
+JOBS ?= 6
 
 GO_FILES = $(shell find . -name '*.go' -not -path '*/node_modules/*')
 PRODUCT  = $(shell go list -buildvcs=false ./... | grep -v '^pando/test/')
