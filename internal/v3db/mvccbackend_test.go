@@ -53,7 +53,7 @@ func TestCompactionKeepsRecreatedKeys(t *testing.T) {
 	}
 }
 
-// TestCompactionsPileUp: the protection holds while later compactions are scheduled. The virtual clock
+// TestCompactionsPileUp: recreated keys survive while later compactions are scheduled. The virtual clock
 // holds the first compaction in the pause after its first step.
 func TestCompactionsPileUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -27,7 +27,7 @@ func three(t *testing.T, args ...string) *cluster.Cluster {
 	return startThree(t, cluster.Options{Args: args, Direct: true})
 }
 
-// threeOnNetwork is three for a test that cuts or delays links.
+// threeOnNetwork starts three members for a test that cuts or delays links.
 func threeOnNetwork(t *testing.T, args ...string) *cluster.Cluster {
 	t.Helper()
 	return startThree(t, cluster.Options{Args: args})

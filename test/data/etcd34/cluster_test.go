@@ -17,7 +17,7 @@ import (
 	"pando/test/harness/timing"
 )
 
-// foundByAll is found for the running members of a cluster.
+// foundByAll requires that every member of a running cluster serves the earlier state.
 func foundByAll(t *testing.T, c *cluster.Cluster, before content.State) {
 	t.Helper()
 	for i, m := range c.Members() {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// transactions returns all writes of each transaction of which somebody saw one. They have consecutive
-// indexes. The rules then miss the rest of a half-applied transaction as they miss any lost write.
+// transactions returns all writes of each transaction that a client has seen at least in part. The
+// writes have consecutive indexes. So the rules report the rest of a half-applied transaction as lost.
 func (e *evidence) transactions() (all [][]change) {
 	for _, o := range e.ops {
 		if o.Txn == nil || o.Txn[0] != o {

@@ -14,7 +14,7 @@ import (
 // v2 transaction, whose operations are chosen by the other weights.
 type Mix struct{ Get, Put, CAS, Delete, Post, Txn int }
 
-// single is the weight of all that is no transaction.
+// single is the sum of all weights but Txn.
 func (m Mix) single() int { return m.Get + m.Put + m.CAS + m.Delete + m.Post }
 
 func (m Mix) pick(r *rand.Rand) history.Kind {
