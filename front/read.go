@@ -9,6 +9,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"pando/internal/ports/ability"
 )
 
 const (
@@ -97,10 +99,16 @@ func (c *conn) readRequest(x *exchange) (next nextStep, used int) {
 	}
 	used = head + x.length
 	if c.filled < used {
-		_ = c.sock.SetReadDeadline(time.Now().Add(c.server.options.BodyTimeout))
-		c.deadlineSet = time.Time{}
+		c.limitBody()
 	}
 	for c.filled < used {
+		if c.filled == len(c.buf) && !c.grown {
+			c.grown = c.server.admitLongBody()
+			c.limitBody() // the wait does not count against the client
+			if !c.grown {
+				return c.dropBody(x, used), c.filled
+			}
+		}
 		c.growBuffer(used)
 		if err := c.readOnce(); err != nil {
 			return c.afterReadError(err), 0
@@ -108,6 +116,24 @@ func (c *conn) readRequest(x *exchange) (next nextStep, used int) {
 	}
 	c.takeBody(x, head)
 	return nextRequest, used
+}
+
+// limitBody sets the deadline for the rest of a body.
+func (c *conn) limitBody() {
+	_ = c.sock.SetReadDeadline(time.Now().Add(c.server.options.BodyTimeout))
+	c.deadlineSet = time.Time{}
+}
+
+// dropBody completes a request whose body got no memory. It reads the rest of the body, because
+// closing a connection with unread bytes would reset it, and the client would miss the refusal.
+func (c *conn) dropBody(x *exchange, used int) nextStep {
+	_, err := io.CopyN(io.Discard, c.sock, int64(used-c.filled))
+	if err != nil {
+		return closeConn
+	}
+	x.request.Body, x.wantsClose = ability.DroppedBody{}, true
+	x.request.RemoteAddr, x.request.TLS = c.remoteAddr, c.tlsState
+	return nextRequest
 }
 
 // takeBody completes a request whose head and body are in the buffer.
@@ -198,10 +224,6 @@ func (c *conn) readOnce() error {
 func (c *conn) growBuffer(used int) {
 	if c.filled < len(c.buf) {
 		return
-	}
-	if !c.grown {
-		c.server.longBodies <- struct{}{} // each of the others ends with its BodyTimeout or its answer
-		c.grown = true
 	}
 	bigger := make([]byte, min(2*len(c.buf), used))
 	copy(bigger, c.buf)

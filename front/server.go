@@ -48,7 +48,7 @@ type Options struct {
 	HeaderTimeout time.Duration
 	// IdleTimeout is how long a connection may be idle. It may last a quarter and parkAfter longer.
 	IdleTimeout time.Duration
-	// BodyTimeout is how long the body of a plain request may take.
+	// BodyTimeout is how long the body of a plain request may take, and how long it may wait for memory.
 	BodyTimeout time.Duration
 	// HeaderBytes is the length of the longest head that is plain, if that is less than
 	// readBufferSize.
@@ -183,6 +183,21 @@ func (s *Server) accept(c net.Conn) {
 	s.conns[n] = struct{}{}
 	s.wg.Add(1)
 	s.wg.Go(n.serve)
+}
+
+// admitLongBody takes a place in longBodies. It returns false if none became free within BodyTimeout.
+func (s *Server) admitLongBody() bool {
+	select {
+	case s.longBodies <- struct{}{}: // the usual case needs no timer
+		return true
+	default:
+	}
+	select {
+	case s.longBodies <- struct{}{}:
+		return true
+	case <-time.After(s.options.BodyTimeout):
+		return false
+	}
 }
 
 // forget removes a connection that has been closed or handed over. Its last owner calls it.

@@ -3,6 +3,7 @@ package front
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -188,6 +189,32 @@ func TestTimeouts(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A long body waits while others have all the memory. If it waits in vain, its client still gets a response.
+func TestLongBodyWaitsForMemory(t *testing.T) {
+	t.Parallel()
+	put := "PUT / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 30000\r\n\r\n" + strings.Repeat("v", 30000)
+	tell := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, "%T", r.Body) })
+	timing.Outrun(t, 300*time.Millisecond, func(timer *timing.Timer) error {
+		g := newRig(t, tell, Options{BodyTimeout: timer.Length})
+		g.front.mu.Lock() // orders the change before the first connection
+		g.front.longBodies = make(chan struct{}, 1)
+		g.front.mu.Unlock()
+		g.front.longBodies <- struct{}{}
+		served, refused := g.dial(), g.dial()
+		served.send(put)
+		timing.Hold(timer.Length / 10)
+		<-g.front.longBodies
+		first, _ := io.ReadAll(served) // a failure shows in the text
+		g.front.longBodies <- struct{}{}
+		refused.send(put)
+		second, err := io.ReadAll(refused)
+		if err != nil || !strings.HasSuffix(string(first), "front.body") || !strings.HasSuffix(string(second), "DroppedBody") {
+			return fmt.Errorf("after a short wait: %q; after a long wait: %q, %v", first, second, err)
+		}
+		return nil
+	})
 }
 
 // A connection that asks for nothing is closed after IdleTimeout, parked or not; one that waits for an event is not, and

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/internal/ports/ability"
 	"pando/test/harness/need"
 )
 
@@ -265,6 +266,15 @@ func TestPackedAndMultipartFormsAreBounded(t *testing.T) {
 	many, manyBody := parts(t, make([]string, 2*maxParameters)...)
 	if status, _, cause := g.send(sent{"PUT", "/v2/keys/k", many, manyBody}); status != 400 || cause != errTooManyParameters.Error() {
 		t.Errorf("too many parts: %d %s", status, cause)
+	}
+}
+
+func TestDroppedBodyIsRefused(t *testing.T) {
+	r, _ := http.NewRequest("PUT", "/v2/keys/k", ability.DroppedBody{})
+	w := newRecorder()
+	newRig(t, Options{}).handler.ServeHTTP(w, r)
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), causeTooMany) {
+		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
 

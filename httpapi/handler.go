@@ -11,6 +11,7 @@ import (
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/member/txn"
+	"pando/internal/ports/ability"
 	"pando/slowlog"
 )
 
@@ -37,6 +38,10 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h.cors.set(w.Header(), r)
 	h.setDate(w)
+	if _, dropped := r.Body.(ability.DroppedBody); dropped {
+		refuse(w, r, causeTooMany)
+		return
+	}
 	if r.ProtoMajor > 1 {
 		account := h.Budget.Account(r.Context())
 		if account.OpenStream() != nil {

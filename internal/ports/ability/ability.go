@@ -6,6 +6,7 @@ package ability
 
 import (
 	"context"
+	"io"
 	"net/http"
 )
 
@@ -36,6 +37,16 @@ type DepartureTeller interface {
 
 // WholeBody is a body that had been read before the handler was called, as by package front.
 type WholeBody interface{ Whole() string }
+
+// DroppedBody stands for a body that package front has discarded, because no memory became free for it.
+// The handler refuses such a request.
+type DroppedBody struct{}
+
+// Read fails, so that no handler mistakes the body for an empty one.
+func (DroppedBody) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
+
+// Close implements io.Closer.
+func (DroppedBody) Close() error { return nil }
 
 // FieldsWriter is an http.ResponseWriter that takes header fields as the lines that are sent, as
 // those of package front. That saves a map, and sorting it.
