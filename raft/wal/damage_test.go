@@ -3,13 +3,15 @@ package wal
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"pando/fsys"
-	"pando/test/harness/nosync"
+	"pando/fsys/fsystest"
+	"pando/test/harness/must"
 )
 
 // smallLog writes a log of one segment with a few batches and returns its bytes, its entries and where the last batch is.
@@ -33,16 +35,19 @@ func smallLog(t *testing.T) (name string, file []byte, want []Entry, last int64)
 	return name, file, want, last
 }
 
-// reopen writes the file and opens the log alone in its directory.
+// reopen opens a log that consists of the given file. The disk is in memory, because tests try thousands of files.
 func reopen(t *testing.T, name string, file []byte) (*Replay, error) {
 	t.Helper()
-	dir := filepath.Dir(name)
-	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700), os.WriteFile(name, file, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	w, r, err := openLog(nosync.FS, dir, Position{}, small)
+	disk, dir := fsystest.NewMemory(), filepath.Dir(name)
+	must.Succeed(t, disk.MkdirAll(dir, 0o700))
+	f, err := disk.OpenFile(name, os.O_CREATE|os.O_WRONLY, 0o600)
+	must.Succeed(t, err)
+	must.Return(t)(f.Write(file))
+	w, r, err := openLog(disk, dir, Position{}, small)
 	if err != nil {
-		if b, _ := os.ReadFile(name); !bytes.Equal(b, file) {
+		left, gone := disk.OpenFile(name, os.O_RDONLY, 0)
+		must.Succeed(t, gone)
+		if b, _ := io.ReadAll(left); !bytes.Equal(b, file) {
 			t.Errorf("a log that was refused (%v) was changed", err)
 		}
 		return nil, err

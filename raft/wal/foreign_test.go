@@ -14,6 +14,7 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
+	"pando/test/harness/must"
 	"pando/test/harness/nosync"
 )
 
@@ -174,15 +175,10 @@ func TestEtcd23WroteBehindFiller(t *testing.T) {
 		l.entry(e)
 		want = append(want, e)
 	}
-	r, err := reopen(t, name, l.file)
-	if err == nil {
-		err = equal(r.Entries, want)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, r := open(t, filepath.Dir(name), Position{}, small); equal(r.Entries, want) != nil {
-		t.Errorf("%d entries the second time", len(r.Entries))
+	must.Succeed(t, os.WriteFile(name, l.file, 0o600))
+	for range 2 {
+		w, r := open(t, filepath.Dir(name), Position{}, small)
+		must.Succeed(t, equal(r.Entries, want), w.Close())
 	}
 }
 
