@@ -12,7 +12,7 @@ COMMIT   := $(or $(COMMIT),$(word 1,$(ARCHIVED)),$(shell git describe --always -
 DATE     := $(or $(word 2,$(ARCHIVED)),$(shell git log -1 --format=%ct 2>/dev/null),0)
 
 # All targets build as a release does, so that nothing is compiled twice. Debug information would only be stripped again.
-# The compiler, the linker and vet get more memory and take less time; the tests keep Go's default.
+# The compiler, the linker and vet get more memory and take less time.
 export CGO_ENABLED := 0
 BUILD_FLAGS := -buildvcs=false -trimpath -gcflags=all=-dwarf=false "-toolexec=env GOGC=400"
 export GOFLAGS := $(strip $(BUILD_FLAGS) $(subst $(BUILD_FLAGS),,$(GOFLAGS)))
@@ -76,12 +76,13 @@ endif
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
 # The longest packages are named so that they start first. What only long tests need is not even compiled.
 # The tests of the harness and of the benchmarks belong to test-rest.
+# GOGC saves the test processes a sixth of their CPU time. The harness does not pass it on to servers.
 WITH_TESTS = $(or $(shell go list -e -find -buildvcs=false -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...),./...)
 TOOLS      = pando/test/bench% pando/test/harness/%
 FIRST      = ./raft $(addprefix ./test/,cluster/virtual conformance conformance/misc security/access v3 program/docs program/cli)
 .PHONY: test test-tools compile-tests
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
-	@CI= $(TEST) -p $(JOBS) -parallel $(JOBS) $(FIRST) $(filter-out $(TOOLS),$(WITH_TESTS))
+	@CI= GOGC=400 $(TEST) -p $(JOBS) -parallel $(JOBS) $(FIRST) $(filter-out $(TOOLS),$(WITH_TESTS))
 test-tools: tested-binary
 	@$(TEST) $(filter $(TOOLS),$(WITH_TESTS))
 compile-tests:

@@ -26,6 +26,7 @@ import (
 func init() {
 	if testing.Testing() {
 		environ.Clean()
+		os.Unsetenv("GOGC") // a server that inherited it would not adapt its garbage collector
 	}
 }
 
