@@ -80,6 +80,13 @@ func awaitCheckpoint(t *testing.T, leader *cluster.Member) {
 // members, and so does a renewal. The long grace keeps later leaders from writing checkpoints.
 func TestLeaseCheckpoints(t *testing.T) {
 	t.Parallel()
+	for _, gate := range []string{"LeaseCheckpoint=true", "LeaseCheckpoint=false"} {
+		t.Run("restart with "+gate, func(t *testing.T) { testLeaseCheckpoints(t, gate) })
+	}
+}
+
+func testLeaseCheckpoints(t *testing.T, gateAfterRestart string) {
+	t.Parallel()
 	const ttl, grace, lost = 9000, 600, 5
 	c := three(t, "--feature-gates", "LeaseCheckpoint=true", "--corrupt-check-time", "0", "--ttl-grace", "600s")
 	leader := c.AwaitLeader()
@@ -94,6 +101,9 @@ func TestLeaseCheckpoints(t *testing.T) {
 		t.Errorf("at the next leader it has %d s", left)
 	}
 	c.KillAll()
+	for _, m := range c.Members() {
+		m.Args = []string{"--feature-gates", gateAfterRestart}
+	}
 	c.StartAll()
 	if left := timeLeft(t, next, id); left > ttl+grace-lost {
 		t.Errorf("after a restart it has %d s", left)
