@@ -24,7 +24,7 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	keys := saved(t, `{"app":{"a":1,"b":2,"sub":{"c":3}}}`)
-	run(t, s, "import "+keys, "import --v3 "+keys)
+	run(t, s, "import "+keys, "import --v3 "+keys, "import --to /copy "+keys)
 	state := func() string { return run(t, s, "export /") + run(t, s, "export --v3 /") }
 	before := state()
 	ranged := func(request string) string {
@@ -52,6 +52,7 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 		text := server.Get(t, s.Endpoint+"/v2/keys/app"+query)
 		refused("", text, why)
 		refused("--v3 ", text, why)
+		refused("--to /copy/app ", text, strings.Replace(why, "empty /app", "empty /copy/app", 1))
 	}
 	for option, why := range map[string]string{
 		`"limit":1`: "only the first keys", `"keys_only":true`: "no key has a value", `"count_only":true`: "only the number",
