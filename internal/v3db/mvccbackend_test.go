@@ -54,7 +54,7 @@ func TestCompactionKeepsRecreatedKeys(t *testing.T) {
 }
 
 // TestCompactionsPileUp: recreated keys survive while later compactions are scheduled. The virtual clock
-// holds the first compaction in the pause after its first step.
+// holds the first compaction in the pause after its first step, so the third is scheduled before the second begins.
 func TestCompactionsPileUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "db")
@@ -63,10 +63,11 @@ func TestCompactionsPileUp(t *testing.T) {
 			d.kv.Put([]byte("earlier"), nil, 0)
 		}
 		writeInAllOrders(d)
+		recreating := d.kv.Rev()
+		d.kv.Put([]byte("later"), nil, 0)
 		var compactions [3]<-chan struct{}
-		for i := range compactions {
-			compactions[i], _ = d.kv.Compact(traceutil.TODO(), d.kv.Rev())
-			d.kv.Put([]byte("later"), nil, 0)
+		for i, revision := range []int64{recreating - 1, recreating, recreating + 1} {
+			compactions[i], _ = d.kv.Compact(traceutil.TODO(), revision)
 		}
 		want := everyKey(t, d)
 		synctest.Wait()
