@@ -45,6 +45,12 @@ func Release14(t testing.TB) string {
 	return released(t, "bac0344bdb225ca9526785338cf6aa5d02e499da", "PANDO_TEST_RELEASE_1_4")
 }
 
+// Release15 is Release for Pando 1.5.0, which PANDO_TEST_RELEASE_1_5 names.
+func Release15(t testing.TB) string {
+	t.Helper()
+	return released(t, "a091e206e0f9402cdb5c542d8c53aadfce1b5781", "PANDO_TEST_RELEASE_1_5")
+}
+
 // ReleaseBeforeV3 is Release for the Pando without the v3 API, which PANDO_TEST_BEFORE_V3 names.
 func ReleaseBeforeV3(t testing.TB) string {
 	t.Helper()
