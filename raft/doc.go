@@ -71,6 +71,7 @@
 //	fences.go           proposals that must not follow a change of the rules
 //	stall.go            writes that wait, while none gets through
 //	reads.go            linearizable reads
+//	readpace.go         when the reads of distant members overlap
 //	membership.go       changes of the members, for those who ask for them
 //	changes.go          how they queue, are proposed and answered
 //	confchange.go       how they are applied

@@ -66,6 +66,13 @@ func (q *readQueue) ask(question uint64) bool {
 	return len(q.asked) > 0
 }
 
+// hasWaiting reports whether a read waits for the next question.
+func (q *readQueue) hasWaiting() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.waiting) > 0
+}
+
 // answered removes and returns the reads that the answer to a question is good for.
 func (q *readQueue) answered(question uint64) []read {
 	q.mu.Lock()
@@ -126,6 +133,7 @@ func (n *Node) awaitRead(ctx context.Context, early bool) error {
 type reads struct {
 	*view
 	queue *readQueue
+	pace  readPace
 
 	first    uint64         // see firstQuestion
 	question uint64         // the number of the last question
@@ -139,10 +147,10 @@ type answeredRead struct {
 	reads []read
 }
 
-// ask sends the next question unless the last one may still be answered. After a tick it asks
-// again with a new number, because the library drops a question silently when there is no leader or
-// a message is lost. The answer to the old question still counts: on a slow network it always comes
-// after a tick.
+// ask sends the next question, unless that has to wait for the last question's answer. After a tick
+// it asks again with a new number, because the library drops a question silently when there is no
+// leader or a message is lost. The answer to the old question still counts: on a slow network it
+// always comes after a tick.
 func (rs *reads) ask() {
 	if !rs.compat.readIndex() && rs.cfg.Barrier != nil {
 		rs.asked = false
@@ -150,12 +158,24 @@ func (rs *reads) ask() {
 		return
 	}
 	rs.forgetBarriers(len(rs.barriers))
-	if rs.asked || !rs.answerable() || !rs.queue.ask(rs.question+1) {
+	if rs.asked && !rs.mayOverlap() {
 		return
+	}
+	if !rs.answerable() || !rs.queue.ask(rs.question+1) {
+		return
+	}
+	if rs.asked {
+		rs.fired("overlapping read")
 	}
 	rs.question++
 	rs.asked = true
+	rs.pace.noteQuestion(rs.question, rs.cfg.env.now())
 	rs.lib.ReadIndex(binary.BigEndian.AppendUint64(nil, rs.question))
+}
+
+// mayOverlap reports whether new reads get a question now, although another question is on its way.
+func (rs *reads) mayOverlap() bool {
+	return rs.pace.overlaps() && rs.queue.hasWaiting() && rs.pace.due(rs.cfg.env.now())
 }
 
 // askAgain has the last question repeated, because the library may have dropped it.
@@ -198,6 +218,7 @@ func (rs *reads) takeAnswer(ctx []byte, index, applied uint64) {
 		return
 	}
 	rs.asked = rs.asked && question < rs.question
+	rs.pace.noteAnswer(question, rs.cfg.env.now())
 	all := rs.queue.answered(question)
 	later := all[:0]
 	for _, r := range all {

@@ -13,6 +13,7 @@ type timers struct {
 	commits  *time.Timer // of the outbox
 	campaign *time.Timer // of the failover
 	batch    *time.Timer // of the group commit
+	question *time.Timer // of the pace of reads
 }
 
 func stoppedTimer() *time.Timer {
@@ -29,6 +30,8 @@ func (l *loop) share() {
 	l.failover.timer, l.outbox.timer = l.timers.campaign, l.timers.commits
 	l.timers.batch = stoppedTimer()
 	l.groupCommit.timer, l.groupCommit.saturated = l.timers.batch, new(cpu.Meter).Saturated
+	l.timers.question = stoppedTimer()
+	l.reads.pace.timer = l.timers.question
 	l.runner.shared = true
 }
 
@@ -40,6 +43,7 @@ func (l *loop) serve() {
 	defer l.timers.campaign.Stop()
 	defer l.timers.commits.Stop()
 	defer l.timers.batch.Stop()
+	defer l.timers.question.Stop()
 	l.runAs(urgent)
 	for {
 		select {
@@ -55,6 +59,8 @@ func (l *loop) serve() {
 			l.handle(l.outbox.sendDelayed)
 		case <-l.timers.batch.C:
 			l.handle(l.groupCommit.end)
+		case <-l.timers.question.C:
+			l.handle(l.reads.pace.endGap)
 		case <-l.n.stop:
 			return
 		}

@@ -174,6 +174,7 @@ func (m *simMember) start() {
 	}
 	n.loop.failover.timer = timerFunc(m.hurry)
 	n.loop.outbox.timer = timerFunc(m.later)
+	n.loop.reads.pace.timer = timerFunc(m.paceReads)
 	n.loop.groupCommit.timer = timerFunc(m.gather)
 	n.loop.groupCommit.saturated = func(now time.Time) bool { return !m.s.plan.calm && now.Unix()%2 == 0 }
 	m.clock = newClock(n.cfg.Heartbeat, n.cfg.Election, m, timerFunc(m.resetTimer))
@@ -216,6 +217,12 @@ func (m *simMember) hurry(d time.Duration) bool {
 // later stands for the timer in loop.serve.
 func (m *simMember) later(d time.Duration) bool {
 	m.after(d, func() { m.ask(m.node.loop.outbox.sendDelayed) })
+	return true
+}
+
+// paceReads stands for the question timer in loop.serve.
+func (m *simMember) paceReads(d time.Duration) bool {
+	m.after(d, func() { m.ask(m.node.loop.reads.pace.endGap) })
 	return true
 }
 
