@@ -39,9 +39,66 @@ type additions struct {
 	self *self // the request is for what is mapped to its client; nil: for keys
 }
 
+// effect says what a parameter does to a listing. Each effect includes the effects before it.
+type effect int
+
+const (
+	// keepsListing: the listing has the nodes that etcd would show.
+	keepsListing effect = iota
+	// shapesListing: shapedNode writes the listing. Whatever the parameter leaves out is evident from
+	// the listing itself, as from the fields "next" and "count".
+	shapesListing
+	// filtersListing: the parameter leaves out keys without a trace. The listing is marked as partial,
+	// because `import --prune` would otherwise delete those keys.
+	filtersListing
+)
+
+// addedParameter is a query parameter that etcd does not have.
+type addedParameter struct {
+	name   string
+	effect effect
+	set    func(a *additions, value string) (valid bool)
+	inUse  func(a *additions) bool // not needed with keepsListing
+}
+
+// addedParameters declares the parameters of reads and watches. docs/openapi.yaml has to list them too.
+var addedParameters = []addedParameter{
+	added("tag", keepsListing, parseFlag, func(a *additions) *bool { return &a.tag }),
+	added("encoding", keepsListing, parseEncoding, func(a *additions) *bool { return &a.exact }),
+	added("hidden", shapesListing, parseFlag, func(a *additions) *bool { return &a.hidden }),
+	added("values", shapesListing, parseNegatedFlag, func(a *additions) *bool { return &a.names }),
+	added("limit", shapesListing, parseCount, func(a *additions) *int { return &a.limit }),
+	added("depth", shapesListing, parseCount, func(a *additions) *int { return &a.depth }),
+	added("excerpt", shapesListing, parseCount, func(a *additions) *int { return &a.excerpt }),
+	added("after", filtersListing, parseChildName, func(a *additions) *string { return &a.after }),
+	added("find", filtersListing, parseSearchText, func(a *additions) *string { return &a.find }),
+	added("findValue", filtersListing, parseSearchText, func(a *additions) *string { return &a.findValue }),
+	added("countKeys", filtersListing, parseFlag, func(a *additions) *bool { return &a.countKeys }),
+
+	// These parameters are for watches.
+	{name: "waitTimeout", set: (*additions).setTimeout},
+	{name: "heartbeat", set: (*additions).setHeartbeat},
+	{name: "only", set: (*additions).addTarget},
+}
+
+// added declares a parameter that sets one field. The parameter has its effect unless that field is zero.
+func added[T comparable](name string, e effect, parse func(string, *T) bool, field func(*additions) *T) addedParameter {
+	var zero T
+	return addedParameter{
+		name: name, effect: e,
+		set:   func(a *additions, value string) bool { return parse(value, field(a)) },
+		inUse: func(a *additions) bool { return *field(a) != zero },
+	}
+}
+
 // shaped reports whether a read shows another part of the tree than etcd would.
-func (a *additions) shaped() bool {
-	return a.hidden || a.names || a.limit > 0 || a.after != "" || a.depth > 0 || a.excerpt > 0 || a.search.asked()
+func (a *additions) shaped() bool { return a.hasEffect(shapesListing) }
+
+// filtered reports whether a listing has to be marked as partial.
+func (a *additions) filtered() bool { return a.hasEffect(filtersListing) }
+
+func (a *additions) hasEffect(e effect) bool {
+	return slices.ContainsFunc(addedParameters, func(p addedParameter) bool { return p.effect >= e && p.inUse(a) })
 }
 
 // additionsOf reads them from a GET or HEAD that has been understood otherwise. nil: there are none. Server-Sent Events
@@ -52,15 +109,15 @@ func additionsOf(r *http.Request, c *store.Command) (*additions, *store.Error) {
 		var pair string
 		pair, rest, _ = strings.Cut(rest, "&")
 		name, value, _ := strings.Cut(pair, "=")
-		set := setterOf(name)
-		if set == nil {
+		row := slices.IndexFunc(addedParameters, func(p addedParameter) bool { return p.name == name })
+		if row < 0 {
 			continue
 		}
 		value, err := url.QueryUnescape(value)
 		if a == nil {
 			a = &additions{}
 		}
-		if err != nil || !set(a, value) {
+		if err != nil || !addedParameters[row].set(a, value) {
 			return nil, store.NewError(store.CodeInvalidField, `invalid value for "`+name+`"`, 0)
 		}
 	}
@@ -100,65 +157,32 @@ func (a *additions) targets() []eventhistory.Target {
 	return a.only
 }
 
-// setterOf finds what a parameter sets; the function returns false for a value that it cannot have. nil: it is no addition.
-func setterOf(name string) func(a *additions, value string) bool {
-	switch name {
-	case "hidden":
-		return func(a *additions, v string) bool { return parseFlag(v, &a.hidden) }
-	case "tag":
-		return func(a *additions, v string) bool { return parseFlag(v, &a.tag) }
-	case "encoding":
-		return func(a *additions, v string) bool {
-			a.exact = v == "base64"
-			return a.exact
-		}
-	case "values":
-		return func(a *additions, v string) bool {
-			shown := true
-			ok := parseFlag(v, &shown)
-			a.names = !shown
-			return ok
-		}
-	case "limit":
-		return func(a *additions, v string) bool { return parseCount(v, &a.limit) }
-	case "after":
-		return func(a *additions, v string) bool {
-			a.after = path.Base("/" + v) // a whole key is as good as its name
-			return v != ""
-		}
-	case "depth":
-		return func(a *additions, v string) bool { return parseCount(v, &a.depth) }
-	case "find":
-		return func(a *additions, v string) bool {
-			a.find = strings.ToLower(v)
-			return v != ""
-		}
-	case "findValue":
-		return func(a *additions, v string) bool {
-			a.findValue = strings.ToLower(v)
-			return v != ""
-		}
-	case "countKeys":
-		return func(a *additions, v string) bool { return parseFlag(v, &a.countKeys) }
-	case "excerpt":
-		return func(a *additions, v string) bool { return parseCount(v, &a.excerpt) }
-	case "waitTimeout":
-		return func(a *additions, v string) bool {
-			a.ends = true
-			return parseSeconds(v, 0, &a.timeout)
-		}
-	case "heartbeat":
-		return func(a *additions, v string) bool { return parseSeconds(v, time.Second, &a.heartbeat) }
-	case "only":
-		return (*additions).addTarget
-	}
-	return nil
-}
-
 func parseFlag(text string, to *bool) bool {
 	b, err := strconv.ParseBool(text)
 	*to = b
 	return err == nil
+}
+
+func parseNegatedFlag(text string, to *bool) bool {
+	b, err := strconv.ParseBool(text)
+	*to = !b
+	return err == nil
+}
+
+func parseEncoding(text string, exact *bool) bool {
+	*exact = text == "base64"
+	return *exact
+}
+
+// parseChildName accepts a name, or a whole key.
+func parseChildName(text string, to *string) bool {
+	*to = path.Base("/" + text)
+	return text != ""
+}
+
+func parseSearchText(text string, to *string) bool {
+	*to = strings.ToLower(text)
+	return text != ""
 }
 
 func parseCount(text string, to *int) bool {
@@ -173,6 +197,15 @@ func parseSeconds(text string, least time.Duration, to *time.Duration) bool {
 		*to, err = duration.Parse(text, duration.NoUnit)
 	}
 	return err == nil && *to >= least
+}
+
+func (a *additions) setTimeout(value string) bool {
+	a.ends = true
+	return parseSeconds(value, 0, &a.timeout)
+}
+
+func (a *additions) setHeartbeat(value string) bool {
+	return parseSeconds(value, time.Second, &a.heartbeat)
 }
 
 // addTarget takes one of the paths that a watch is narrowed to. A slash at the end stands for all that is below.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +45,32 @@ func TestReadAdditions(t *testing.T) {
 		}
 		if head := g.do("HEAD", "/v2/keys"+c.target, ""); head.Header().Get("Content-Length") == "" || head.Body.Len() > 0 {
 			t.Errorf("HEAD %s: %v %s", c.target, head.Header(), head.Body)
+		}
+	}
+}
+
+// A listing that lacks a key has to say so, whichever effect its parameter was declared with.
+func TestNoParameterOmitsKeysSilently(t *testing.T) {
+	g := newRig(t, Options{})
+	plant(g)
+	const listing = "/v2/keys/?recursive=true"
+	all := strings.Count(g.do("GET", listing, "").Body.String(), `"key"`)
+	admitsGap := regexp.MustCompile(`"partial":true|"next":|"count":[1-9]`)
+	for _, p := range addedParameters {
+		accepted := false
+		for _, value := range []string{"true", "false", "1", "3", "b", "/b", "base64"} {
+			w := g.do("GET", listing+"&"+p.name+"="+value, "")
+			if w.Code != 200 {
+				continue
+			}
+			accepted = true
+			body := w.Body.String()
+			if strings.Count(body, `"key"`) < all && !admitsGap.MatchString(body) {
+				t.Errorf("%s=%s omits keys, so declare it with filtersListing: %s", p.name, value, body)
+			}
+		}
+		if !accepted {
+			t.Errorf("this test needs a valid value for %s", p.name)
 		}
 	}
 }

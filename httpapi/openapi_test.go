@@ -48,7 +48,10 @@ func TestOpenAPIHasEveryRouteAndParameter(t *testing.T) {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "prevTag" })
 	}
 	const fromQuery = `query(?:\[|\.Get\(|\.Has\()"(\w+)"`
-	additions := namesIn(t, "additions.go", `case "(\w+)":`)
+	var additions []string
+	for _, p := range addedParameters {
+		additions = append(additions, p.name)
+	}
 	for route, served := range map[string][]string{
 		"GET,HEAD,PUT,POST,DELETE /v2/keys/{key}": append(onKeys(paramNames[:]), additions...),
 

@@ -44,7 +44,7 @@ func (e *encoder) shapedNode(n *store.Node, levels int, a *additions, top bool) 
 	default:
 		e.shapedChildren(n, levels, a, top)
 	}
-	if top && n.Dir() && (a.after != "" || a.search.asked()) { // or import would take it for the whole directory
+	if top && n.Dir() && a.filtered() {
 		e.raw(`,"partial":true`)
 	}
 	e.indexes(n.Modified(), n.Created())
