@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"pando/internal/ports/ability"
 	"pando/store"
 	"pando/urls"
 )
@@ -91,6 +92,9 @@ func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) error {
 
 func (h *handler) getMembers(w http.ResponseWriter, rest string) {
 	members := h.server.View().Members()
+	if lister, ok := h.server.(ability.MemberLister[store.Member]); ok {
+		members = lister.ListedMembers()
+	}
 	switch rest {
 	case "":
 		list := make([]clientMember, 0, len(members))

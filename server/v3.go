@@ -112,7 +112,7 @@ func (m *v3Member) StatusV3() v3.Status {
 
 func (m *v3Member) MembersV3() (list []*pb.Member) {
 	learners := m.Learners()
-	for _, o := range m.View().Members() {
+	for _, o := range m.ListedMembers() {
 		list = append(list, &pb.Member{
 			ID: o.ID, Name: o.Name, PeerURLs: o.PeerURLs, ClientURLs: o.ClientURLs, IsLearner: slices.Contains(learners, o.ID),
 		})

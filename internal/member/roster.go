@@ -3,15 +3,45 @@ package member
 import (
 	"slices"
 
+	"pando/config"
 	"pando/internal/cluster/compat"
+	"pando/internal/ports/ability"
 	"pando/raft"
 	"pando/store"
 )
+
+var _ ability.MemberLister[store.Member] = (*Member)(nil)
 
 // Record is this member in the member list. It is empty before the log has named the member.
 func (m *Member) Record() store.Member {
 	own, _ := m.View().Member(m.MemberID())
 	return own
+}
+
+// ListedMembers returns the member list for clients. A founder has its name there before it has
+// started, because scripts take a member without a name for an added member that is still joining.
+func (m *Member) ListedMembers() []store.Member {
+	all := slices.Clone(m.View().Members())
+	for i, other := range all {
+		if !other.Started() {
+			all[i].Name = m.founderName(other.ID)
+		}
+	}
+	return all
+}
+
+// founderName returns "" for a member that was added later. The log also names founders that came
+// from discovery, and the flags still name founders after a snapshot has replaced the log.
+func (m *Member) founderName(id uint64) string {
+	if name := m.Machine.LoggedName(id); name != "" {
+		return name
+	}
+	for _, founder := range m.Config.InitialCluster {
+		if config.MemberID(founder.PeerURLs, m.Config.Token) == id {
+			return founder.Name
+		}
+	}
+	return ""
 }
 
 // Alone reports whether this member is the only one.

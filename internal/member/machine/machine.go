@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 	"errors"
+	"sync"
 	"sync/atomic"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -55,6 +56,8 @@ type Machine struct {
 	loggedUpdate   atomic.Bool   // the log may have the update of a directory; see BarsEtcd35
 
 	joinBySnapshot atomic.Bool // a new member would not replay the log as this one did
+
+	founders sync.Map // the name for each ID; see LoggedName
 
 	// Owned by whoever applies.
 	lastAtStart      uint64            // the end of the log when the process began

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"bytes"
+	"encoding/json"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -16,8 +17,26 @@ func (m *Machine) ApplyConfChange(cc *raftpb.ConfChange) bool {
 	valid := m.applyMember(c)
 	if valid {
 		m.witness.memberChanged(c)
+		m.noteFounder(c)
 	}
 	return valid
+}
+
+// noteFounder keeps the name in a founder's entry. The entries of later members have no name.
+func (m *Machine) noteFounder(c store.MemberChange) {
+	var founder struct{ Name string }
+	err := json.Unmarshal(c.Context, &founder)
+	if err == nil && founder.Name != "" {
+		m.founders.Store(c.ID, founder.Name)
+	}
+}
+
+// LoggedName returns a founder's name if this process has applied the founder's entry, and otherwise
+// "". Snapshots do not have these names. Any goroutine may call it.
+func (m *Machine) LoggedName(id uint64) string {
+	found, _ := m.founders.Load(id)
+	name, _ := found.(string)
+	return name
 }
 
 func (m *Machine) applyMember(c store.MemberChange) bool {

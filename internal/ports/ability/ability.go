@@ -29,6 +29,10 @@ type FailoverServer interface {
 	AwaitMemberList(ctx context.Context) error
 }
 
+// MemberLister is an httpapi.Server that knows the names of founders which have not started. M is
+// store.Member, which belongs to a higher layer.
+type MemberLister[M any] interface{ ListedMembers() []M }
+
 // DepartureTeller is a response of package front, whose requests have a context that never ends.
 type DepartureTeller interface {
 	// ClientLeft reports whether the client has closed its side of the connection.
