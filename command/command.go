@@ -139,13 +139,13 @@ func (p *program) fail(command string, code int, err error) int {
 	return code
 }
 
-// etcdctl runs the client of the API that ETCDCTL_API names; without it, that of v2.
+// etcdctl runs the client of the API that ETCDCTL_API or the command names, and by default the v2 client.
 func etcdctl(p *program, args []string) int {
 	switch v3, err := etcdctl3.Wanted(); {
 	case err != nil:
 		fmt.Fprintln(p.errOut, err)
 		return 1
-	case v3:
+	case v3, etcdctl3.Implied(args):
 		return etcdctl3.Main()
 	}
 	return ctl.Main(p.name, args)
