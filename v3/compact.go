@@ -66,11 +66,12 @@ func (s *Server) compactAlone() {
 }
 
 // forget compacts the history up to a revision. Only the leader does it. What fails is tried again after the next look.
+// By default, a small history stays: etcd keeps all revisions, and some clients never recover from a compacted watch.
 func (s *Server) forget(revision int64) {
 	if st := s.member.StatusV3(); st.Leader != st.MemberID || s.serving().Err() != nil {
 		return
 	}
-	if s.options.KeepByDefault && s.etcd3() != "" {
+	if s.options.KeepByDefault && (s.etcd3() != "" || s.db.Space().Plentiful()) {
 		return
 	}
 	_, err := s.Compact(s.life, &pb.CompactionRequest{Revision: revision, Physical: true})

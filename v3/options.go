@@ -49,7 +49,7 @@ type Options struct {
 	// KeepTime or KeepRevisions is how much history automatic compaction leaves. 0 and 0: everything.
 	KeepTime      time.Duration
 	KeepRevisions int64
-	// KeepByDefault says that nobody has asked for it, so that the history of etcd members is spared.
+	// KeepByDefault says that nobody has asked for it, so that a small history and that of etcd members are spared.
 	KeepByDefault bool
 
 	ProgressInterval          time.Duration // between two answers to a quiet watch that asked for them

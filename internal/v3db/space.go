@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 
+	"pando/internal/host/memory"
 	"pando/internal/host/room"
 )
 
@@ -75,6 +76,21 @@ func (p *Space) shortage(need cost) string {
 		return ""
 	}
 	return fmt.Sprintf("the disk of %s has %d MiB free, and %d are needed: make room there", p.file.path, disk.Free>>20, wanted>>20)
+}
+
+// Plentiful reports whether the database is so small that a compaction would save nothing of value.
+func (p *Space) Plentiful() bool {
+	return !p.Exhausted() && p.file.Size() < smallSize(p.quota, room.Free(p.file.path), memory.OfProcess())
+}
+
+// smallSize is the size up to which a database takes little of its quota, the free disk and the
+// memory. The memory's part is lower, because the index of short keys is larger than their records.
+func smallSize(quota, free int64, limit memory.Limit) int64 {
+	size := min(32<<20, (free-room.LeftByPuts)/8, int64(limit)/32)
+	if quota > 0 {
+		return min(size, quota/8)
+	}
+	return size
 }
 
 // reserved adds to what the proposals under way need, and returns the sum.

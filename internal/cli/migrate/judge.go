@@ -92,7 +92,7 @@ func differences(f Facts) []string {
 	all := []string{}
 	etcd3 := strings.HasPrefix(f.ClusterVersion, "3.")
 	if etcd3 && (f.Config == nil || f.Config.V3.KeepByDefault) {
-		all = append(all, "after the move, v3's history is compacted after an hour, unless --auto-compaction-retention says otherwise")
+		all = append(all, "after the move, v3's history is compacted after an hour once the database is large, unless --auto-compaction-retention says otherwise")
 	}
 	decided := f.Config != nil && (f.Config.APIs.V2On || f.Config.APIs.V2Off)
 	if etcd3 && !decided && (!f.V3Auth || f.V2Keys) {
