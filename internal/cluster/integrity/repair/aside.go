@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -85,10 +86,15 @@ func (f Files) largest(dir, suffix string) (size int64) {
 	return size
 }
 
+// stays reports whether a file in member/ outlasts a repair. Without these files, a forgotten
+// --force-new-cluster would act again, and nothing would ever remove the earlier scheduled backups.
+func stays(name string) bool { return name == datadir.Forced || name == datadir.BackupSeries }
+
 // hasOld reports whether a member without data has files all the same.
 func (f Files) hasOld() bool {
 	entries, _ := f.disk.ReadDir(f.member())
-	return len(entries) > 0 || f.largest(f.walDir, ".wal") > 0
+	moves := func(e fs.DirEntry) bool { return !stays(e.Name()) }
+	return slices.ContainsFunc(entries, moves) || f.largest(f.walDir, ".wal") > 0
 }
 
 // renameEarlier gives what earlier repairs have set aside another name, until dropEarlier.
@@ -131,8 +137,7 @@ func (f Files) setAside() error {
 	if err != nil {
 		return err
 	}
-	// Without its note, a forgotten --force-new-cluster would act again.
-	ofMember := func(name string) bool { return name != datadir.Forced && f.member(name) != f.walDir }
+	ofMember := func(name string) bool { return !stays(name) && f.member(name) != f.walDir }
 	if err = f.move(f.member(), to[0], ofMember); errors.Is(err, syscall.EXDEV) {
 		err = f.move(f.member(), to[1], ofMember)
 	}

@@ -22,6 +22,7 @@ func TestCrashWhileFilesMove(t *testing.T) {
 		moves := map[string]string{
 			logs + segment:                logs + "/member.damaged" + segment,
 			"data/member/snap/db":         "data/member.damaged/snap/db",
+			"data/member/backups.json":    "data/member/backups.json",
 			"data/member/forced":          "data/member/forced",
 			"data/member.damaged/snap/db": "data/member.damaged.before-1/snap/db",
 			"logs/of-others":              "logs/of-others",
