@@ -70,14 +70,32 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	today := now.In(in)
 	yesterday := today.AddDate(0, 0, -1).Format(time.DateOnly)
 	text = strings.NewReplacer("TODAY", today.Format(time.DateOnly), "YESTERDAY", yesterday).Replace(text)
-	if t, err := duration.ParseDate(text, in); err == nil || errors.Is(err, duration.ErrZone) {
+	t, err := duration.ParseDate(text, in)
+	switch {
+	case err == nil && t.After(now):
+		return lastOccurrence(text, today)
+	case err == nil, errors.Is(err, duration.ErrZone):
 		return t, err
 	}
-	t, err := duration.ParseDate(today.Format(time.DateOnly)+" "+text, in)
+	t, err = lastOccurrence(today.Format(time.DateOnly)+" "+text, today)
 	if err == nil && t.After(now) {
-		return duration.ParseDate(yesterday+" "+text, in)
+		return lastOccurrence(yesterday+" "+text, today)
 	}
 	return t, err
+}
+
+// lastOccurrence parses a time with a date. When clocks go back, an hour occurs twice, and package
+// time may choose either occurrence. This function chooses the last one that is not in the future.
+func lastOccurrence(text string, now time.Time) (time.Time, error) {
+	for _, day := range []time.Time{now, now.AddDate(0, 0, -1)} {
+		name, offset := day.Zone()
+		t, err := duration.ParseDate(text, time.FixedZone(name, offset))
+		_, offsetThen := t.In(now.Location()).Zone()
+		if err == nil && offsetThen == offset && !t.After(now) {
+			return t.In(now.Location()), nil
+		}
+	}
+	return duration.ParseDate(text, now.Location())
 }
 
 func (m Moment) at() client.At {

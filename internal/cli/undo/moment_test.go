@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
 	"pando/internal/host/duration"
 )
@@ -50,6 +51,30 @@ func TestForeignZoneIsNamed(t *testing.T) {
 	for _, text := range []string{"2026-12-30 03:54:50 CET", "03:54 CET"} {
 		if _, err := ParseMoment(text, time.Now().UTC()); !errors.Is(err, duration.ErrZone) {
 			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestTimesAroundAClockChange(t *testing.T) {
+	for _, c := range []struct{ zone, now, text, ago string }{
+		{"Europe/Berlin", "2026-10-25T02:40:00+02:00", "02:30", "10m0s"},
+		{"Europe/Berlin", "2026-10-25T02:40:00+02:00", "today 02:30", "10m0s"},
+		{"Europe/Berlin", "2026-10-25T02:10:00+01:00", "02:30", "40m0s"},
+		{"Europe/Berlin", "2026-10-25T02:40:00+01:00", "02:30", "10m0s"},
+		{"Europe/Berlin", "2026-10-25T02:40:00+01:00", "02:30 CEST", "1h10m0s"},
+		{"Europe/Berlin", "2026-10-25T02:40:00+01:00", "01:30", "2h10m0s"},
+		{"Europe/Berlin", "2026-10-25T02:40:00+01:00", "03:00", "24h40m0s"},
+		{"Europe/Berlin", "2026-03-29T03:10:00+02:00", "01:50", "20m0s"},
+		{"America/New_York", "2026-11-01T01:40:00-05:00", "01:30", "10m0s"},
+	} {
+		zone, unknown := time.LoadLocation(c.zone)
+		now, err := time.Parse(time.RFC3339, c.now)
+		if unknown != nil || err != nil {
+			t.Fatal(unknown, err)
+		}
+		m, err := ParseMoment(c.text, now.In(zone))
+		if err != nil || now.Sub(m.Time).String() != c.ago {
+			t.Errorf("at %s, %s is %v ago, want %s (%v)", c.now, c.text, now.Sub(m.Time), c.ago, err)
 		}
 	}
 }
