@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -139,6 +140,46 @@ func (cat *catalog) load(ctx context.Context, c *chain) {
 	}
 }
 
+// loaders is how many chains loadAll reads at a time.
+const loaders = 16
+
+// loadAll loads many chains. Each chain takes several round trips, and a year has thousands of chains.
+func (cat *catalog) loadAll(ctx context.Context, chains []*chain) {
+	for batch := range slices.Chunk(chains, loaders) {
+		var running sync.WaitGroup
+		copies := slices.Repeat([]catalog{*cat}, len(batch))
+		for i, c := range batch {
+			running.Go(func() { copies[i].load(ctx, c) })
+		}
+		running.Wait()
+		for _, one := range copies {
+			cat.failure = cmp.Or(cat.failure, one.failure)
+		}
+	}
+}
+
+// around returns the chains that may cover a time, judged by the times in their names. In each
+// timeline, they reach from the last sound chain before that time to the first sound chain after it.
+// The later chain counts because it covers the time since the last write before its base.
+func (cat *catalog) around(ctx context.Context, chains []*chain, at micros) []*chain {
+	timelines := map[string][]*chain{}
+	for _, c := range chains {
+		timelines[c.mark] = append(timelines[c.mark], c)
+	}
+	sound := func(c *chain) bool { return c.hasBase && c.flaw == nil }
+	for _, line := range timelines {
+		if !slices.IsSortedFunc(line, func(x, y *chain) int { return y.begun.Compare(x.begun) }) {
+			cat.loadAll(ctx, line) // a clock was set back, so the names prove nothing
+			continue
+		}
+		later := slices.DeleteFunc(slices.Clone(line), func(c *chain) bool { return !c.begun.After(at.time()) })
+		slices.Reverse(later)
+		cat.find(ctx, later, sound)
+		cat.find(ctx, line[len(later):], func(c *chain) bool { return sound(c) && c.beginsBy(at) })
+	}
+	return slices.DeleteFunc(slices.Clone(chains), func(c *chain) bool { return !c.loaded })
+}
+
 // find loads chains until one is wanted. It returns nil if none is.
 func (cat *catalog) find(ctx context.Context, chains []*chain, wanted func(*chain) bool) *chain {
 	for _, c := range chains {
@@ -219,8 +260,9 @@ type Span struct {
 // Timelines lists what the URL names, oldest first.
 func (b *Bucket) Timelines(ctx context.Context) (all []Timeline, err error) {
 	cat := b.look(ctx)
-	for _, c := range slices.Backward(b.named(cat.all)) {
-		cat.load(ctx, c)
+	chains := b.named(cat.all)
+	cat.loadAll(ctx, chains)
+	for _, c := range slices.Backward(chains) {
 		span := Span{Chain: c.name}
 		switch {
 		case c.empty():

@@ -87,10 +87,29 @@ func (s search) checkOneTimeline(ctx context.Context, at micros) error {
 		"to `pando restore`", at, one.name, other.name)
 }
 
+// fetchAt reads all chains only if the chains around the time do not have the state.
 func (s search) fetchAt(ctx context.Context, at micros) (*State, error) {
-	if err := s.checkOneTimeline(ctx, at); err != nil {
+	near := s
+	near.among = s.around(ctx, s.among, at)
+	if err := near.checkOneTimeline(ctx, at); err != nil {
 		return nil, err
 	}
+	state, err := near.replayFirst(ctx, at)
+	if err != nil && len(near.among) < len(s.among) {
+		s.loadAll(ctx, s.among)
+		if err := s.checkOneTimeline(ctx, at); err != nil {
+			return nil, err
+		}
+		state, err = s.replayFirst(ctx, at)
+	}
+	if err != nil {
+		return nil, s.withNearest(ctx, at, err)
+	}
+	return state, nil
+}
+
+// replayFirst returns the state from the newest chain that can be replayed to a time.
+func (s search) replayFirst(ctx context.Context, at micros) (*State, error) {
 	var broken, unreadable error
 	for _, c := range s.among {
 		s.load(ctx, c)
@@ -106,7 +125,7 @@ func (s search) fetchAt(ctx context.Context, at micros) (*State, error) {
 		}
 		broken = cmp.Or(broken, err)
 	}
-	return nil, s.withNearest(ctx, at, cmp.Or(broken, unreadable, fmt.Errorf("no chain covers %s", at)))
+	return nil, cmp.Or(broken, unreadable, fmt.Errorf("no chain covers %s", at))
 }
 
 func (s search) fetchLatest(ctx context.Context, newest *chain) (*State, error) {
