@@ -84,6 +84,7 @@ func TestRequests(t *testing.T) {
 		`etcd_http_failed_total{code="404",method="GET"} 1`, `etcd_http_failed_total{code="500",method="QGET"} 1`, `etcd_http_failed_total{code="500",method="DELETE"} 1`,
 		`etcd_http_successful_duration_second_bucket{method="GET",le="0.0005"} 1`, `etcd_http_successful_duration_second_bucket{method="GET",le="0.001"} 2`,
 		`etcd_http_successful_duration_second_bucket{method="PUT",le="0.0005"} 1`, `etcd_http_successful_duration_second_bucket{method="PUT",le="2.048"} 2`,
+		`etcd_http_successful_duration_seconds_bucket{method="GET",le="0.001"} 2`,
 		`etcd_http_successful_duration_second_count{method="GET"} 2`, `etcd_http_successful_duration_second_sum{method="GET"} 0.00062`,
 		`pando_http_request_duration_seconds_bucket{method="GET",result="success",route="keys",le="1.5625e-05"} 0`,
 		`pando_http_request_duration_seconds_bucket{method="GET",result="success",route="keys",le="3.125e-05"} 1`,

@@ -111,6 +111,7 @@ var (
 	received = describe("etcd_http_received_total", "Requests on the keys API that were answered, watches excepted.", "method")
 	refused  = describe("etcd_http_failed_total", "Requests on the keys API that were answered with an error.", "method", "code")
 	handled  = describe("etcd_http_successful_duration_second", "Time of requests on the keys API that succeeded, watches excepted.", "method")
+	handled3 = describe("etcd_http_successful_duration_seconds", "Time of requests on the keys API that succeeded, watches excepted.", "method")
 	answered = describe("pando_http_request_duration_seconds",
 		"Time to respond to an HTTP request. Watches are not counted.", "route", "method", "result")
 )
@@ -127,6 +128,7 @@ func (q *requests) collect(to samples) {
 			if name != keysRoute {
 				continue
 			}
+			to.latency(handled3, &m.succeeded, etcdFrom, method) // etcd 3 has corrected the name
 			all := to.latency(handled, &m.succeeded, etcdFrom, method)
 			for j, status := range statuses {
 				n := m.byStatus[j].Load()
