@@ -1,3 +1,3 @@
 // Package bootstrap has no code of its own: its tests start clusters of Pandos that find each other through a discovery
-// service, which is a Pando, or Debian's etcd-discovery in front of one.
+// service, which is a Pando, or Debian's etcd-discovery in front of one. One test compares a cluster that is being set up with etcd.
 package bootstrap
