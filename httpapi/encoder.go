@@ -23,6 +23,8 @@ type encoder struct {
 	// exactPath is that key as it is stored. It is kept only if exact is set.
 	exactPath []byte
 	now       time.Time
+	// mapped is set for a listing of the root of /v2/self.
+	mapped standIns
 	// tag is that of the next directory, if it shows one.
 	tag string
 	// head is set for a HEAD: the answer has a length and no body.

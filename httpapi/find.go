@@ -63,7 +63,8 @@ func (f *finder) within(n *store.Node, levels int, dirMatches bool) {
 		if f.err != nil || f.found == f.asked.limit && f.found > 0 {
 			return
 		}
-		if child.Hidden() && !f.asked.hidden {
+		node := f.listed(child, f.asked.hidden)
+		if node == nil {
 			continue
 		}
 		f.enter(child.Name())
@@ -71,10 +72,10 @@ func (f *finder) within(n *store.Node, levels int, dirMatches bool) {
 		f.spend(max(restAfterBytes/restAfter, len(f.lowerPath)-from))
 		matches := f.byPath && dirMatches || bytes.Contains(f.lowerPath[from:], f.wanted)
 		if matches {
-			f.take(child)
+			f.take(node)
 		}
-		if child.Dir() && levels != 1 {
-			f.within(child, max(0, levels-1), matches)
+		if node.Dir() && levels != 1 {
+			f.within(node, max(0, levels-1), matches)
 		}
 		f.leave(above)
 	}

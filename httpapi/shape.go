@@ -69,7 +69,8 @@ func (e *encoder) shapedChildren(n *store.Node, levels int, a *additions, top bo
 		if e.err != nil {
 			break
 		}
-		if child.Name() == after || child.Hidden() && !a.hidden {
+		node := e.listed(child, a.hidden)
+		if node == nil || child.Name() == after {
 			continue
 		}
 		if limit > 0 && shown == limit {
@@ -82,13 +83,27 @@ func (e *encoder) shapedChildren(n *store.Node, levels int, a *additions, top bo
 		separator = ","
 		e.enter(child.Name())
 		e.raw("{")
-		e.shapedNode(child, below, a, false)
+		e.shapedNode(node, below, a, false)
 		e.leave(above)
 		shown, last = shown+1, child.Name()
 	}
 	if shown > 0 {
 		e.raw("]")
 	}
+}
+
+// standIns maps each child of a made-up directory to the node that is listed under the child's name.
+type standIns map[*store.Node]*store.Node
+
+// listed returns the node that a listing shows under a child's name, or nil if the child is omitted.
+func (e *encoder) listed(child *store.Node, withHidden bool) *store.Node {
+	if e.mapped != nil && e.mapped[child] != nil {
+		return e.mapped[child]
+	}
+	if child.Hidden() && !withHidden {
+		return nil
+	}
+	return child
 }
 
 // visible is how many children of a directory are shown. Hidden names lie side by side.
