@@ -134,12 +134,16 @@ const envHelp = `Usage: eval "$(pando env [flags])"
 
 Prints the variables with which pando and etcdctl talk to the member on this machine as root.
 The member has to be one that was started with --init or --join. Pando's own clients usually
-find it without them. Variables that would select another cluster are emptied.
+find it without them. Variables that would select another cluster or user are emptied.
 
 `
 
-// overridingVariables would send a client to another cluster in spite of ETCDCTL_ENDPOINTS.
-var overridingVariables = []string{"PANDO_ENDPOINTS", "PANDO_ENDPOINT", "ETCDCTL_DISCOVERY_SRV"}
+// overridingVariables would send a client to another cluster in spite of ETCDCTL_ENDPOINTS, or log it
+// in as another user than root.
+var overridingVariables = []string{
+	"PANDO_ENDPOINTS", "PANDO_ENDPOINT", "ETCDCTL_DISCOVERY_SRV",
+	"PANDO_USERNAME", "ETCDCTL_USERNAME", "ETCDCTL_USER", "ETCDCTL_PASSWORD",
+}
 
 // runEnv is `pando env`.
 func runEnv(p *program, args []string) int {

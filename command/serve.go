@@ -48,7 +48,8 @@ func serve(p *program, args []string) int {
 	switch {
 	case errors.Is(err, raft.ErrRemoved): // what was asked for, so that nobody starts it again
 		log.Info(err.Error())
-		log.Info("the data-dir used by this member must be removed.")
+		log.Info("to add this machine again, move its data directory aside. Keep that directory: " +
+			"if another member was started with --force-new-cluster, it may have the only copy of recent writes")
 		return 0
 	case err != nil:
 		log.Error("fatal", zap.Error(err))

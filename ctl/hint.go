@@ -147,8 +147,13 @@ func (s *session) hintAtOpenAPI(ctx context.Context, cfg client.Config, failed *
 
 // hintAtTLS says how to get at a server that speaks TLS, after a command has failed without valid certificates.
 func (s *session) hintAtTLS(ctx context.Context, failed error) string {
-	if text := failed.Error(); strings.Contains(text, "is not yet valid") || strings.Contains(text, "expired certificate") {
-		return "note: a certificate is not valid at this time. Check the clocks of this machine and of the server"
+	const invalid = " certificate has expired, or is not valid yet. " +
+		"Check the clocks of this machine and of the server. If they are right, renew the certificate"
+	switch text := failed.Error(); {
+	case strings.Contains(text, "is not yet valid"):
+		return "note: the server's" + invalid
+	case strings.Contains(text, "expired certificate"):
+		return "note: this client's" + invalid
 	}
 	if certificates, err := s.tls(); certificates != nil || err != nil {
 		return ""

@@ -60,7 +60,8 @@ func whoIsMissing(members []client.Member, answers []bool) string {
 	}
 	slices.Sort(missing)
 	return fmt.Sprintf("Only %d of %d %s can be reached, and the cluster needs %d. Missing: %s.\n"+
-		"Start them. If they are lost for good, start one survivor with --force-new-cluster: "+
+		"Start them, or check the network: they may still serve other clients. "+
+		"Use --force-new-cluster only once you have seen that their machines are off: "+
 		"see \"When most members are lost\" in docs/clustering.md.", there, voters, what, needed, strings.Join(missing, ", "))
 }
 

@@ -263,11 +263,9 @@ func (s *session) tls() (*tls.Config, error) {
 		if certFile == "" || keyFile == "" {
 			return nil, fmt.Errorf("KeyFile and CertFile must both be present[key: %s, cert: %s]", keyFile, certFile)
 		}
-		pair, err := tls.LoadX509KeyPair(certFile, keyFile)
-		if err != nil {
+		if err := endpoint.FollowCertificate(cfg, certFile, keyFile); err != nil {
 			return nil, err
 		}
-		cfg.Certificates = []tls.Certificate{pair}
 	}
 	if caFile != "" {
 		text, err := os.ReadFile(caFile)

@@ -19,6 +19,7 @@ func clusterStatus(ctx context.Context, s *session, _ []string) error {
 	cluster, err := s.takeSurvey(ctx)
 	if err != nil {
 		unknown := overview.Cluster{Members: []overview.Member{}}
+		unknown.Notes = []overview.Problem{}
 		unknown.Problems = []overview.Problem{{
 			Text: "The cluster cannot be asked", Help: withoutPasswords(s.describe(err)), Page: "reference/troubleshooting.md",
 		}}
@@ -28,6 +29,9 @@ func clusterStatus(ctx context.Context, s *session, _ []string) error {
 		s.warn("the server is etcd or has --ui off, so disks, backups, clocks and sites are not checked")
 	}
 	slices.SortFunc(cluster.Members, func(a, b overview.Member) int { return cmp.Compare(a.Name, b.Name) })
+	for i, e := range cluster.BadEndpoints {
+		cluster.BadEndpoints[i].URL = withoutPasswords(e.URL)
+	}
 	cluster.Judge()
 	err = s.show(cluster, func() {
 		s.printStatusTable(cluster)
@@ -87,16 +91,20 @@ func (s *session) printVerdict(c *overview.Cluster) {
 	if c.Uploads != nil {
 		backups = append(backups, backupAge(c.Uploads.Age)+" in the bucket")
 	}
-	fmt.Fprintf(s.out, "\nAs seen by %s, %s\n", cell(c.Member(c.Self).Name, "this client"), c.Quorum)
+	fmt.Fprintf(s.out, "\nAs seen by %s, %s\n", cell(cmp.Or(c.Member(c.Self).Name, c.Self), "this client"), c.Quorum)
 	if c.Self != "" {
 		fmt.Fprintf(s.out, "Last backup: %s.\n", cell(strings.Join(backups, ", "), "no member reports a schedule"))
 	}
 	if c.Healthy {
 		fmt.Fprintln(s.out, "No problems.")
 	}
-	for _, p := range c.Problems {
-		fmt.Fprintf(s.out, "\n%s.\n  %s\n  See docs/%s\n", cell(p.Text, ""), cell(p.Help, ""), p.Page)
+	list := func(prefix string, all []overview.Problem) {
+		for _, p := range all {
+			fmt.Fprintf(s.out, "\n%s%s.\n  %s\n  See docs/%s\n", prefix, cell(p.Text, ""), cell(p.Help, ""), p.Page)
+		}
 	}
+	list("", c.Problems)
+	list("Note: ", c.Notes)
 }
 
 func backupAge(seconds *float64) string {

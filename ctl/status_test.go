@@ -60,7 +60,7 @@ func TestStatusOfSitesAndALostQuorum(t *testing.T) {
 	}
 	all[0].Kill()
 	all[1].Kill()
-	awaitStatus(t, all[2].Endpoint, "No member leads", "1 of 3 members", "m0 cannot be reached")
+	awaitStatus(t, all[2].Endpoint, "m2 knows no leader", "1 of 3 members", "m0 cannot be reached")
 }
 
 func TestStatusOfEtcd(t *testing.T) {
@@ -75,5 +75,5 @@ func TestStatusOfEtcd(t *testing.T) {
 		awaitStatus(t, m.Endpoint, `leader +etcd 3\.`, `follower +etcd 3\.\S+ +0 `, "No problems")
 	}
 	all[0].Kill()
-	awaitStatus(t, all[1].Endpoint, "No member leads", "m0 cannot be reached")
+	awaitStatus(t, all[1].Endpoint, "knows no leader", "m0 cannot be reached")
 }

@@ -84,13 +84,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has replaced its data with the cluster's ({{ $labels.cause }}). Check its disk and memory."
-      # With the default --cert-lifetime a member renews its own certificates 60 days before they expire.
+      # The second line spares short-lived certificates that are renewed on time.
       - alert: PandoCertificateExpires
-        expr: pando_certificate_expiration_timestamp_seconds{job="pando"} - time() < 14 * 86400
+        expr: |
+          pando_certificate_expiration_timestamp_seconds{job="pando"} - time() < 14 * 86400
+            unless pando_certificate_due_timestamp_seconds{job="pando"} > time()
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.certificate }} certificate {{ $labels.user }} expires within 14 days. For a client, run `pando cert` again; otherwise the log of {{ $labels.instance }} says why."
+          summary: "The {{ $labels.certificate }} certificate {{ $labels.user }} expires within 14 days. Look for 'must be renewed' in the log of {{ $labels.instance }}."
       - alert: PandoSlowDisk
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(pando_wal_fsync_duration_seconds_bucket{job="pando"}[5m]))) > 0.1
         for: 10m
@@ -139,6 +141,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors."
+      - alert: PandoConnectionsRefused
+        expr: increase(pando_connections_refused_total{job="pando"}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.port }} port of {{ $labels.instance }} has too many connections, and refuses new ones."
       - alert: PandoV2RequestsFail
         expr: |
           sum by (instance) (rate(etcd_http_failed_total{job="pando",code=~"5.."}[5m]))
@@ -187,7 +194,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the v2 quota. Delete keys, give it more memory, or raise --quota-v2-bytes."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the v2 quota. Delete keys, remove empty directories with `pando prune`, give it more memory, or raise --quota-v2-bytes."
       - alert: PandoV3QuotaNearlyFull
         expr: etcd_mvcc_db_total_size_in_use_in_bytes{job="pando"} / (etcd_server_quota_backend_bytes{job="pando"} > 0) > 0.8
         for: 5m
@@ -209,7 +216,7 @@ groups:
         expr: max(pando_v3_raised_alarms{job="pando"}) > 0
         labels: {severity: critical}
         annotations:
-          summary: "A client or an etcd has raised an alarm. The v3 API takes no keys until `etcdctl alarm disarm`."
+          summary: "A client or an etcd has raised an alarm. The v3 API takes no keys until `ETCDCTL_API=3 etcdctl alarm disarm`."
       - alert: PandoV3LeasesExpire
         expr: sum(increase(etcd_debugging_server_lease_expired_total{job="pando"}[5m])) > clamp_min(max(pando_v3_leases{job="pando"} offset 5m) / 2, 100)
         labels: {severity: warning}

@@ -20,7 +20,18 @@ func (m *Metrics) ShowBudget(b *budget.Budget) {
 	})
 }
 
+// ShowRefusedConnections adds how many connections each port has refused. It is called once.
+func (m *Metrics) ShowRefusedConnections(read func() map[string]uint64) {
+	m.onScrape(func(to samples) {
+		for port, count := range read() {
+			to.counter(connectionsRefused, count, port)
+		}
+	})
+}
+
 var (
+	connectionsRefused = describe("pando_connections_refused_total",
+		"Connections that were refused because the port had reached its limit.", "port")
 	budgetUsed = describe("pando_budget_used",
 		"Memory (in bytes), streams or watchers that all clients together are using.", "resource")
 	budgetLimit = describe("pando_budget_limit",

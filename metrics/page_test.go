@@ -96,6 +96,7 @@ func useEverything() *Metrics {
 	m.ShowBackups(func() BackupState { return BackupState{} })
 	m.ShowBudget(budget.New(budget.Options{}))
 	m.ShowCertificates(func() []Certificate { return []Certificate{{}} })
+	m.ShowRefusedConnections(func() map[string]uint64 { return map[string]uint64{"": 0} })
 	m.ShowRepairs(func() map[string]uint64 { return map[string]uint64{"": 0} })
 	m.ShowScrubs(func(show func(string, bool, uint64)) time.Time {
 		show("", false, 0)

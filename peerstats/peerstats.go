@@ -35,7 +35,7 @@ type Follower struct {
 	Current, Average, StandardDeviation, Minimum, Maximum float64
 	Fail, Success                                         uint64 // appends that were lost, as far as that is noticed, and acknowledged
 
-	Recent float64   // mean of the last few latencies: each weighs half as much as the next
+	Recent float64   // the shorter of the last two latencies, so that a single pause does not count
 	Timed  time.Time // when the last of them was measured; zero if none was
 }
 
@@ -144,11 +144,7 @@ func (f *follower) observe(took time.Duration) {
 	before := float64(f.timed)
 	f.timed++
 	n := float64(f.timed)
-	f.Current = ms
-	f.Recent = (f.Recent + ms) / 2
-	if f.timed == 1 {
-		f.Recent = ms
-	}
+	f.Recent, f.Current = min(f.Current, ms), ms
 	f.Minimum, f.Maximum = min(f.Minimum, ms), max(f.Maximum, ms)
 	f.Average = (before*f.Average + ms) / n
 	f.squares = (before*f.squares + ms*ms) / n

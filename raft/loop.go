@@ -169,7 +169,7 @@ func (l *loop) publishStatus() {
 		MemberID: old.MemberID, ClusterID: old.ClusterID,
 		Leader: l.leader, Term: l.term, Applied: l.applied,
 		LeaderSince: old.LeaderSince, DiskFull: l.toDisk.noSpace != nil, OutOfTouch: l.leadership.outOfTouch, Rules: int(l.compat.inForce),
-		Stalled: l.stall.lasts(), DiskHung: old.DiskHung,
+		Stalled: l.stall.lasts(), DiskStuck: l.toDisk.stuck(&l.liveness), DiskHung: old.DiskHung,
 	}
 	if l.handover.reported == diskHangs {
 		s.DiskHung = l.cfg.env.now()

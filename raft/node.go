@@ -27,6 +27,7 @@ type Status struct {
 	Rules               int       // the rules in force at this member; it follows Node.Level a little later
 	OutOfTouch          bool      // this member leads and has not heard a quorum for one election timeout
 	Stalled             bool      // writes have waited for Config.RequestTimeout, and none got through
+	DiskStuck           bool      // a write to the log has been running for several election timeouts
 	DiskHung            time.Time // when this member last tried to hand over because its disk hung; zero if never
 }
 

@@ -327,7 +327,6 @@ func (p *parts) buildFeatures() {
 		p.enrollment = enroll.NewService(enroll.Options{
 			Member: p.core, Identity: identity, Guard: p.guard, Audit: m.Audit, V2: p.auth, V3: p.v3.OwnUsers(), Logger: p.log,
 		})
-		m.Metrics.ShowCertificates(p.enrollment.CertificateEnds)
 		p.run(identity.KeepRenewing)
 	}
 
@@ -348,6 +347,7 @@ func (p *parts) buildFeatures() {
 	p.status = status.New(status.Sources{
 		Member: m, Links: p.links, Peers: p.peers, Gate: p.gate, Guard: p.guard, Checker: p.checker,
 		Backups: backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
+		Ports: p.ports, Files: scrubber.Findings, Budget: p.budget,
 	})
 	if cfg.AvoidLeadership {
 		p.run(sites.NewAvoider(m, p.status).Run)
@@ -374,6 +374,8 @@ func (p *parts) buildRepairs() {
 // serve answers on the ports, and begins to open the member for keys.
 func (p *parts) serve() {
 	p.ports.Enforce(p.restrictions, p.enrollment)
+	p.member.Metrics.ShowCertificates(p.ports.ReviewCertificates)
+	p.member.Metrics.ShowRefusedConnections(p.ports.RefusedConnections)
 	p.ports.ServeClients(p.v2API(), p.v3, p.member, p.budget, p.options.Logger.Named(logAPI))
 
 	routes := p.peers.Handler(p.rollCall, httpapi.NewPeer(p.core, host.Now))

@@ -140,6 +140,20 @@ func (s *Source) Reload() {
 	s.pair.look(time.Now())
 }
 
+// InUse returns the certificates that the port shows, in either direction, and the CAs of its bundles.
+func (s *Source) InUse() (shown []*tls.Certificate, authorities []*x509.Certificate) {
+	if s.pair != nil {
+		shown = append(shown, s.certificate())
+	}
+	if s.own != s.pair {
+		shown = append(shown, s.own.get())
+	}
+	if s.pool != nil {
+		authorities = s.pool.get().certs
+	}
+	return shown, authorities
+}
+
 // flag is the name of one of the port's flags.
 func (s *Source) flag(name string) string {
 	if s.o.Port == "peer" {

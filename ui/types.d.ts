@@ -200,6 +200,7 @@ interface Overview {
   raised?: string[];
   passwords?: boolean;
   problems?: Problem[];
+  notes?: Problem[];
   quorum: string;
   offsite?: { ageSeconds: number | null; late: boolean };
 }

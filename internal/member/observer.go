@@ -19,6 +19,7 @@ type observer struct {
 	firstLeader time.Time     // when this process first knew a leader; zero until then
 	lastLeader  time.Time     // when it last lost a leader
 	syncTime    time.Duration // each sync weighs an eighth less than the next
+	lastSync    time.Duration
 	syncedAt    time.Time
 }
 
@@ -66,13 +67,14 @@ func (o *observer) watch() (leader uint64, changed <-chan struct{}) {
 	return o.leader, o.changed
 }
 
-// Synced adds to the mean.
+// Synced adds the shorter of the last two syncs to the mean, because one pause is no slow disk.
 func (o *observer) Synced(took time.Duration) {
 	o.Metrics.Synced(took)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	before := cmp.Or(o.syncTime, took)
-	o.syncTime, o.syncedAt = before+(took-before)/8, time.Now()
+	sample := min(took, o.lastSync)
+	before := cmp.Or(o.syncTime, sample)
+	o.syncTime, o.lastSync, o.syncedAt = before+(sample-before)/8, took, time.Now()
 }
 
 // SyncTime is the mean time of the last few syncs of the log, and when the last one ended.

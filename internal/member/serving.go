@@ -24,11 +24,27 @@ func (m *Member) sick() bool {
 	return !wait.Closed(m.open) || m.Status().DiskFull || m.Verdict.Refusal() != nil
 }
 
-// Healthy reports whether writes can be expected to succeed now: somebody leads, the log can grow,
-// earlier writes are not stuck, and this member serves keys.
-func (m *Member) Healthy() bool {
-	st := m.Status()
-	return st.Leader != 0 && !st.OutOfTouch && !st.Stalled && !m.sick()
+// Healthy reports whether writes can be expected to succeed now.
+func (m *Member) Healthy() bool { return m.WhyUnhealthy() == "" }
+
+// WhyUnhealthy says why this member cannot serve, or returns "". The probes, the web page and
+// `pando status` all go by this function. Anybody may read the reason.
+func (m *Member) WhyUnhealthy() string {
+	switch st := m.Status(); {
+	case m.Verdict.Refusal() != nil:
+		return "it is quarantined"
+	case st.DiskFull:
+		return "its log cannot grow"
+	case st.Leader == 0:
+		return "it knows no leader"
+	case st.OutOfTouch:
+		return "it leads, but hears no quorum"
+	case !wait.Closed(m.open):
+		return "it is catching up"
+	case st.Stalled:
+		return "its writes are stuck"
+	}
+	return ""
 }
 
 // silentLeaderTimeouts is for how many election timeouts a starting member still counts on a leader that

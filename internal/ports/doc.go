@@ -10,6 +10,8 @@
 //	keepalive.go   keep-alive for all connections of a listener; keepalive_portable.go for other systems
 //	listen.go      counts connections, and the bytes of their requests' heads
 //	limits.go      how many connections each port takes
+//	refusals.go    counts and logs the connections beyond a limit
+//	expiry.go      which certificates are in use, and when they expire
 //	tls.go         the certificates of both ports
 //	ownclient.go   the client with which `pando health` asks the server on its machine
 //	hosts.go       the names and addresses under which the ports are reached

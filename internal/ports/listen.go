@@ -2,6 +2,7 @@ package ports
 
 import (
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,10 @@ type listener struct {
 // listeners are the bound sockets of one port kind.
 type listeners []listener
 
+func (ls listeners) anySecure() bool {
+	return slices.ContainsFunc(ls, func(l listener) bool { return l.secure })
+}
+
 // turnedAway is how many connections beyond a limit are told so at the same time,
 // and refusalTime how long each may take to hear it.
 const (
@@ -36,10 +41,13 @@ const (
 // turnedAway more are accepted for refusalTime and get no answer but that there
 // are too many (httpapi.Conn); beyond that clients wait in the system's queue.
 // File descriptors stay free for the log and the snapshots.
-func (ls listeners) limit(n int) {
+func (ls listeners) limit(n int, onRefusal func()) {
 	slots, refusals, heads := make(chan struct{}, n), make(chan struct{}, turnedAway), httpapi.NewHeads()
 	for i, l := range ls {
-		ls[i].Listener = &limited{Listener: l.Listener, secure: l.secure, slots: slots, refusals: refusals, heads: heads, closed: make(chan struct{})}
+		ls[i].Listener = &limited{
+			Listener: l.Listener, secure: l.secure, slots: slots, refusals: refusals, heads: heads,
+			onRefusal: onRefusal, closed: make(chan struct{}),
+		}
 	}
 }
 
@@ -50,6 +58,7 @@ type limited struct {
 	secure          bool
 	slots, refusals chan struct{}
 	heads           *httpapi.Heads
+	onRefusal       func()
 	closed          chan struct{}
 	once            sync.Once
 }
@@ -69,6 +78,7 @@ func (l *limited) Accept() (net.Conn, error) {
 	case l.slots <- struct{}{}:
 		return l.newConn(c, l.slots), nil
 	case l.refusals <- struct{}{}:
+		l.onRefusal()
 		refused := l.newConn(c, l.refusals)
 		refused.end = time.AfterFunc(refusalTime, func() { _ = c.Close() })
 		return refused, nil
@@ -106,6 +116,8 @@ type limitedConn struct {
 	account atomic.Pointer[budget.Account]
 	// onClose is set while package front serves the connection over TLS.
 	onClose atomic.Pointer[func()]
+	// endUse is set while the connection counts as a use of its client's certificate.
+	endUse atomic.Pointer[func()]
 	// unread is what package front has read of a request that it has handed on.
 	unread readAgain
 	// preface is how many bytes of HTTP/2's preface have come; negative once others have.
@@ -173,6 +185,7 @@ func (c *limitedConn) CloseWrite() error {
 func (c *limitedConn) Close() error {
 	err := c.Conn.Close()
 	c.closed.Store(true)
+	c.releaseCertificate()
 	c.once.Do(func() {
 		if c.end != nil {
 			c.end.Stop()

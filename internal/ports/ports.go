@@ -14,6 +14,7 @@ import (
 	"pando/config"
 	"pando/front"
 	"pando/httpapi"
+	"pando/internal/guard/expiry"
 	"pando/internal/host"
 	"pando/raft/transport"
 	"pando/tlsconfig"
@@ -34,6 +35,7 @@ type port struct {
 	listeners
 	certs   *tlsconfig.Source
 	servers []*http.Server
+	refused refusals
 }
 
 // Ports are the bound ports of a process.
@@ -46,6 +48,9 @@ type Ports struct {
 
 	restrictions Restrictions // set before the first handshake
 	enrollment   Enrollment   // likewise
+
+	presented expiry.Clients
+	warnings  expiry.Warnings
 
 	clients, peers, metrics port
 	front                   *front.Server // nil until ServeClients
@@ -74,9 +79,10 @@ func Open(ctx context.Context, cfg *config.Config, kind Kind, network host.Netwo
 	for i, l := range p.peers.listeners {
 		p.peers.listeners[i].Listener = transport.NewListener(l.Listener)
 	}
-	p.clients.limit(connections)
-	p.peers.limit(peerConnections + moreConnections(cfg))
-	p.metrics.limit(metricsConnections)
+	p.limit(&p.clients, connections, "too many connections: new clients are refused. "+
+		"Raise --max-connections or the limit of open files, unless a client leaks connections")
+	p.limit(&p.peers, peerConnections+moreConnections(cfg), "too many connections to the peer port")
+	p.limit(&p.metrics, metricsConnections, "too many connections to the metrics port")
 	p.life, p.cancel = context.WithCancel(ctx)
 	return p, nil
 }

@@ -69,7 +69,9 @@ func (p *securePort) route(conn *tls.Conn, below *limitedConn) {
 	_ = conn.SetDeadline(time.Now().Add(p.port.limits.HeaderTimeout))
 	err := conn.HandshakeContext(p.port.life)
 	_ = conn.SetDeadline(time.Time{})
-	isHTTP2 := conn.ConnectionState().NegotiatedProtocol == "h2"
+	state := conn.ConnectionState()
+	p.port.noteCertificate(below, state.VerifiedChains, err)
+	isHTTP2 := state.NegotiatedProtocol == "h2"
 	switch {
 	case err != nil: // net/http meets the same error, answers a client without TLS, and has it logged
 		p.toHTTP.HandOver(conn)

@@ -18,6 +18,7 @@ import (
 	"pando/internal/guard/access"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
+	"pando/metrics"
 	"pando/tlsconfig"
 )
 
@@ -30,6 +31,7 @@ type Restrictions interface {
 type Enrollment interface {
 	AcceptClient(*x509.Certificate) error
 	AwaitClient(context.Context, *x509.Certificate)
+	CertificateEnds() []metrics.Certificate
 }
 
 // Enforce hands over what the handshakes of a member ask. From now on a connection is closed when its
@@ -38,6 +40,16 @@ func (p *Ports) Enforce(r Restrictions, e Enrollment) {
 	p.restrictions, p.enrollment = r, e
 	p.wg.Go(func() { p.clients.certs.Enforce(p.life) })
 	p.wg.Go(func() { p.peers.certs.Enforce(p.life) })
+	p.wg.Go(p.keepReviewingCertificates)
+}
+
+// Unguarded reports which ports of a member have a CA, but demand no certificate. It may wait until the
+// member knows its restrictions.
+func (p *Ports) Unguarded() (client, peer bool) {
+	open := func(at *port, flags *config.TLS, demand access.Restriction) bool {
+		return at.anySecure() && flags.CAAlone() && !p.restrictions.Restricts(p.life, demand)
+	}
+	return open(&p.clients, &p.cfg.ClientTLS, access.ClientCertificates), open(&p.peers, &p.cfg.PeerTLS, access.PeerCertificates)
 }
 
 func (p *Ports) loadCertificates(kind Kind) (err error) {

@@ -23,7 +23,7 @@ func (r *raisedAlarms) update(log *zap.Logger) {
 	r.list.Store(&now)
 	for _, a := range now {
 		if !before.Has(a) {
-			log.Warn("an alarm is raised: the v3 API takes no keys until `etcdctl alarm disarm`",
+			log.Warn("an alarm is raised: the v3 API takes no keys until `ETCDCTL_API=3 etcdctl alarm disarm`",
 				zap.Stringer("alarm", a.Alarm), zap.Uint64("member", a.MemberID))
 		}
 	}

@@ -16,6 +16,8 @@ export function ClusterView({ cluster, api, shares }) {
       <div class="title"><h2>Members</h2>
         <p class="dim">${now && (lost ? 'As they were last seen.' : now.members.length > 1 && now.quorum)}</p></div>
       ${now ? html`<${Members} now=${now} lost=${lost} />` : html`<p>Asking the members…</p>`}
+      ${!lost && now?.notes?.map(({ text, help, page }) => html`
+        <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`}>What to do</a></p>`)}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} user=${api.session.user} />
       ${now && looks.length > 0 && html`
         <${Later} load=${loadUsage} now=${now} looks=${looks} names=${api.names} shares=${shares} />`}
@@ -39,7 +41,7 @@ function Members({ now, lost }) {
     <table class="members">
       <thead><tr><th>member</th>${hasSites(now) && html`<th>site</th>`}<th>role</th><th>health</th>
         <th title="How long a sync of its log takes: mean of the last few">disk</th>
-        <th title="How long it takes to acknowledge what the leader sends: mean of the last few writes">replication</th>
+        <th title="How long it takes to acknowledge what the leader sends: the faster of the last two writes">replication</th>
         <th title="The last entry of the log that it has applied">index</th>
         <th>version</th><th>address for clients</th></tr></thead>
       <tbody>${now.members.map((m) => html`<${Member} key=${m.id} now=${now} m=${m} lost=${lost} />`)}</tbody>

@@ -1,59 +1,136 @@
-// Package survey finds out through the client ports how a cluster is. It needs no quorum.
+// Package survey finds out through the client ports how a cluster is. It needs no quorum. It asks every
+// endpoint and every member, because one member's view may be that of a member that is cut off.
 package survey
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/v3conn"
+	"pando/internal/cluster/peer"
 	"pando/internal/cluster/status/overview"
 	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
 )
 
-// serverPatience is the longest time that a server waits for other members before it responds.
-const serverPatience = 5 * time.Second
+// extraTime is added to the client's timeout, because a server waits for the other members.
+const extraTime = 2 * time.Second
 
 type surveyor struct {
 	cfg  client.Config
 	http *http.Client
+	// claimed has the members that are visited already, as identity.Server without a start time.
+	claimed sync.Map
 }
 
-// Take returns the overview of the web page, from the first endpoint that has it. etcd and a Pando
-// with --ui off have none. Take then asks each member, learns less, and leaves Self empty.
+// visit is what one URL has said.
+type visit struct {
+	url string
+	err error // why the URL is of no use
+	// who responds there. If an advertised URL fails, who is the member that should have responded.
+	who     identity.Server
+	members []overview.Member // as the server lists them
+	report
+	advertised []*visit // of an endpoint: the visits to its members
+}
+
+// Take returns the overview of the member that knows best, completed by what the others say. etcd and
+// a Pando with --ui off have no overview. Take then learns less, and leaves Self empty.
 func Take(ctx context.Context, cfg client.Config) (*overview.Cluster, error) {
-	s := surveyor{cfg, endpoint.NewClient(endpoint.Options{TLS: cfg.TLS, Timeout: cfg.Timeout + serverPatience})}
-	failed := &client.UnavailableError{}
-	var pageless []string
-	for _, at := range cfg.Endpoints {
-		var c overview.Cluster
-		answer, err := s.get(ctx, at+"/ui/cluster.json")
-		switch {
-		case err != nil:
-			failed.Failures = append(failed.Failures, err)
-		case answer.Code == http.StatusNotFound:
-			pageless = append(pageless, at)
-		case json.Unmarshal(answer.Body, &c) != nil || c.Self == "":
-			failed.Failures = append(failed.Failures, fmt.Errorf("%s: %s: %.200q", at, answer.Status, answer.Body))
-		default:
-			return &c, nil
+	transport := endpoint.NewTransport(endpoint.Options{TLS: cfg.TLS})
+	defer transport.CloseIdleConnections()
+	s := &surveyor{cfg: cfg, http: &http.Client{Transport: transport, CheckRedirect: endpoint.KeepLogin}}
+	limit := cfg.Timeout + extraTime
+	limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %v", limit))
+	defer cancel()
+	given := peer.Each(cfg.Endpoints, func(at string) *visit { return s.visitEndpoint(limited, at) })
+	working := slices.DeleteFunc(slices.Clone(given), func(v *visit) bool { return v.err != nil })
+	if len(working) == 0 {
+		failed := &client.UnavailableError{}
+		for _, v := range given {
+			failed.Failures = append(failed.Failures, v.err)
 		}
+		return nil, failed
 	}
-	for _, at := range pageless {
-		c, err := s.askMembers(ctx, at)
-		if err == nil {
-			return c, context.Cause(ctx)
+	if slices.Equal(cfg.Endpoints, client.DefaultEndpoints) { // a server need not listen on both
+		given = working
+	}
+	return merge(working[0], given), context.Cause(ctx)
+}
+
+// visitEndpoint visits the members while the endpoint still prepares its overview. So the waits for a
+// frozen member do not add up.
+func (s *surveyor) visitEndpoint(ctx context.Context, at string) *visit {
+	v := &visit{url: at}
+	var examining sync.WaitGroup
+	examining.Go(func() { v.report = s.examine(ctx, at) })
+	v.who, v.err = s.identify(ctx, at)
+	if v.err == nil {
+		v.members, v.err = s.list(ctx, at)
+	}
+	if v.err != nil { // the list may need a login or a leader, but the overview does not
+		examining.Wait()
+		if v.view == nil {
+			return v
 		}
-		failed.Failures = append(failed.Failures, err)
+		v.members, v.who.Member, v.err = v.view.Members, v.view.Self, nil
 	}
-	return nil, failed
+	if ctx.Err() == nil {
+		visits := peer.Each(v.members, func(m overview.Member) *visit { return s.visitMember(ctx, m, v.who.Peer(m.ID)) })
+		v.advertised = slices.DeleteFunc(visits, func(v *visit) bool { return v == nil })
+	}
+	examining.Wait()
+	return v
+}
+
+// visitMember returns nil if the member has no URL, or is visited for another endpoint.
+func (s *surveyor) visitMember(ctx context.Context, m overview.Member, want identity.Server) *visit {
+	if len(m.ClientURLs) == 0 {
+		return nil
+	}
+	if _, taken := s.claimed.LoadOrStore(identity.Server{Cluster: want.Cluster, Member: m.ID}, true); taken {
+		return nil
+	}
+	at, err := identity.Ask(s.identify).Find(ctx, m.ClientURLs, want)
+	v := &visit{url: cmp.Or(at, m.ClientURLs[0]), who: want, err: errors.Unwrap(err)}
+	if err == nil {
+		v.report = s.examine(ctx, at)
+		v.members, _ = s.list(ctx, at) // without a list, the member contradicts nobody
+	}
+	return v
+}
+
+// identify fails unless a member says who it is.
+func (s *surveyor) identify(ctx context.Context, at string) (identity.Server, error) {
+	version, err := s.get(ctx, at+"/version") // which even a starting member serves
+	if err == nil && version.Code >= http.StatusBadRequest && version.Code != http.StatusNotFound {
+		err = fmt.Errorf("%s: %.200s", version.Status, strings.Join(strings.Fields(string(version.Body)), " "))
+	}
+	if err != nil {
+		return identity.Server{}, err
+	}
+	who, err := identity.OverHTTP(s.http, s.login())(ctx, at)
+	if err == nil && who.Member == "" {
+		who, err = v3conn.Identify(s.cfg)(ctx, at)
+	}
+	if err == nil && who.Member == "" {
+		err = errors.New("the server there does not respond like a member")
+	}
+	return who, err
 }
 
 // get reads a public route. It logs in only if a reverse proxy demands that.
-func (s surveyor) get(ctx context.Context, target string) (endpoint.Answer, error) {
-	return identity.Get(ctx, s.http, target, url.UserPassword(s.cfg.Username, s.cfg.Password))
+func (s *surveyor) get(ctx context.Context, target string) (endpoint.Answer, error) {
+	return identity.Get(ctx, s.http, target, s.login())
 }
+
+func (s *surveyor) login() *url.Userinfo { return url.UserPassword(s.cfg.Username, s.cfg.Password) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pando/internal/cluster/compat"
+	"pando/internal/host/wait"
 	"pando/store"
 )
 
@@ -30,7 +31,7 @@ func (r *Reporter) FitToLead(ctx context.Context, m store.Member, applied uint64
 	if !connected || !compat.IsPando(m) {
 		return connected
 	}
-	s := r.ask(ctx, m.ID)
+	s := r.ask(ctx, m.ID, statusOnly, wait.Stretch(time.Second, r.Member.Config.Election))
 	if s == nil || s.Applied < applied {
 		return false
 	}

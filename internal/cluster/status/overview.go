@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"pando/internal/cluster/compat"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/sites"
 	"pando/internal/cluster/status/overview"
@@ -57,9 +58,12 @@ func (r *Reporter) lookAt(m store.Member) overview.Member {
 	}
 	switch {
 	case m.ID == r.Member.MemberID():
-		seen.Connected, seen.Status = true, new(r.status())
-	case m.Name != "":
-		seen.Status = r.ask(context.Background(), m.ID)
+		seen.Connected, seen.Status = true, new(r.checkup(context.Background()))
+	case m.Name != "" || seen.Connected:
+		seen.Status = r.ask(context.Background(), m.ID, fullCheckup, checkupTimeout)
+		if !seen.Connected || (seen.Status == nil && compat.IsPando(m)) {
+			seen.MissedBy = []string{raft.FormatID(r.Member.MemberID())}
+		}
 	}
 	return seen
 }

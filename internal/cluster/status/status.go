@@ -2,6 +2,7 @@
 // nothing.
 //
 //	status.go    what a member says about itself to the others
+//	checkup.go   what it adds for an overview
 //	overview.go  all members, for the page and `pando status`
 //	fitness.go   whether a member can be handed the leadership
 //	metrics.go   what /metrics, /v2/stats and /debug/vars read
@@ -20,6 +21,7 @@ import (
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/cluster/status/overview"
 	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
 	"pando/internal/guard/quota"
 	"pando/internal/history/autobackup"
 	"pando/internal/history/offsite"
@@ -29,6 +31,7 @@ import (
 	"pando/internal/member/clock"
 	"pando/internal/member/links"
 	"pando/internal/member/v3gate"
+	"pando/metrics"
 	"pando/raft"
 )
 
@@ -45,6 +48,16 @@ type Sources struct {
 	Offsite  *offsite.Writer      // nil without --backup-url
 	Identity *enroll.Identity     // nil unless the member is self-managed
 	V3       V3                   // nil without the v3 API
+	Ports    Ports
+	Budget   *budget.Budget
+	Files    func() (missing, damaged bool)
+}
+
+// Ports know what keeps clients out, and what lets strangers in.
+type Ports interface {
+	ReviewCertificates() []metrics.Certificate
+	Unguarded() (client, peer bool)
+	Crowded() bool
 }
 
 // V3 knows whether the v3 API has room for writes.
@@ -63,12 +76,17 @@ type Reporter struct {
 	overview []byte
 }
 
-var route = peer.Route[peer.None, overview.Status]{Path: peer.StatusPath}
+var route = peer.Route[question, overview.Status]{Path: peer.StatusPath}
 
 // New begins to answer the other members, and adds to the member's metrics.
 func New(s Sources) *Reporter {
 	r := &Reporter{Sources: s, started: time.Now()}
-	route.Handle(s.Peers, func(context.Context, peer.None) (overview.Status, error) { return r.status(), nil })
+	route.Handle(s.Peers, func(ctx context.Context, q question) (overview.Status, error) {
+		if q == fullCheckup {
+			return r.checkup(ctx), nil
+		}
+		return r.status(), nil
+	})
 	m := s.Member
 	m.Metrics.HideDirectories(func() bool { return !wait.Closed(m.Guarded()) || s.Guard.HasPasswords() })
 	m.Metrics.CountShares(func() []string { return m.View().Shares })
@@ -79,12 +97,9 @@ func New(s Sources) *Reporter {
 	return r
 }
 
-// askTimeout bounds the wait for one member's status.
-const askTimeout = time.Second
-
 // ask returns the status of another member, or nil if that member does not answer.
-func (r *Reporter) ask(ctx context.Context, id uint64) *overview.Status {
-	answer, err := route.Call(ctx, r.Peers, id, wait.Stretch(askTimeout, r.Member.Config.Election), peer.None{})
+func (r *Reporter) ask(ctx context.Context, id uint64, q question, limit time.Duration) *overview.Status {
+	answer, err := route.Call(ctx, r.Peers, id, limit, q)
 	// Another member may have its address by now. Streams are connected only with the right one.
 	if err == nil && (answer.ID == raft.FormatID(id) || (answer.ID == "" && r.Links.Active(id))) {
 		return &answer

@@ -11,8 +11,10 @@ import (
 	"pando/internal/cluster/integrity/consistency"
 	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
 	"pando/internal/member/links"
 	"pando/internal/member/v3gate"
+	"pando/metrics"
 	"pando/test/harness/inprocess"
 )
 
@@ -22,8 +24,16 @@ func reporterOf(t *testing.T, m *inprocess.Member) *Reporter {
 	return New(Sources{
 		Member: m.Member, Links: links.New(m.Member, nil), Peers: m.Peers, Checker: checker,
 		Gate: v3gate.New(t.Context(), m.Member, m.Peers, m.Peers), Guard: access.New(access.Options{Member: m}),
+		Ports: plainPorts{}, Budget: budget.New(budget.Options{}), Files: func() (_, _ bool) { return false, false },
 	})
 }
+
+// plainPorts stands for the ports, which a member inside the test's process lacks.
+type plainPorts struct{}
+
+func (plainPorts) ReviewCertificates() []metrics.Certificate { return nil }
+func (plainPorts) Unguarded() (client, peer bool)            { return false, false }
+func (plainPorts) Crowded() bool                             { return false }
 
 func TestOverview(t *testing.T) {
 	leader := inprocess.Serving(t)

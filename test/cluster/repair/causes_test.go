@@ -235,7 +235,7 @@ func TestDamagedMemberMoves(t *testing.T) {
 	m.Await(t)
 	m.AwaitVoters(t, 3, 3)
 
-	managed.Launch(t, clone).AwaitLog(t, "the data-dir used by this member must be removed")
+	managed.Launch(t, clone).AwaitLog(t, "to add this machine again, move its data directory aside")
 	if got := m.Pando(t, "get", "/k"); got != value+"\n" {
 		t.Errorf("got %q", got)
 	}

@@ -10,6 +10,7 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
   }
   const write = () => put(url, '/myapp/log_level', { value: 'info' }); // a time counts for a minute
   await write();
+  await write(); // one slow write does not count
   await page.getByRole('link', { name: /members|is slow/ }).first().click();
   await page.getByRole('row', { name: new RegExp(`^${slow} .* slow`) }).waitFor();
   await page.getByRole('alert').getByText(`${slow} is slow.`).waitFor();

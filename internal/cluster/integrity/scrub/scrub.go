@@ -92,6 +92,11 @@ func New(m *member.Member, damageChanged func(), leaving func() bool) *Scrubber 
 	return s
 }
 
+// Findings reports whether files are missing from the data directory, and whether any are damaged.
+func (s *Scrubber) Findings() (missing, damaged bool) {
+	return s.keeper.missing(), s.log.damaged.Load() || s.database.damaged.Load() || s.database.lost() != nil
+}
+
 // Run scrubs until ctx ends. Its error says that the next start will not find the member's files.
 func (s *Scrubber) Run(ctx context.Context) (err error) {
 	defer s.keeper.close()

@@ -17,6 +17,7 @@ import (
 
 	"pando/auth"
 	"pando/internal/cluster/start/ca"
+	"pando/internal/guard/expiry"
 	"pando/metrics"
 	"pando/store"
 )
@@ -169,14 +170,18 @@ func (s *Service) Holders(v *store.View) []Holder {
 	return all
 }
 
-// CertificateEnds lists the member's own certificates and those of users, for the metrics.
+// CertificateEnds lists the member's own certificates, and the newest that each user was issued. It
+// omits those issued to root, because unrelated programs and browsers share that name.
 func (s *Service) CertificateEnds() (all []metrics.Certificate) {
 	for pair, end := range s.o.Identity.Ends() {
-		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end})
+		// A member renews its certificates when two thirds of their lifetime are left.
+		due := end.Add(-s.o.Identity.start.Config.Enrollment.CertLifetime / 3)
+		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end, Due: due})
 	}
 	for _, h := range s.Holders(s.o.Member.View()) {
-		if !h.Ended {
-			all = append(all, metrics.Certificate{Kind: "client", User: h.Name, Expires: h.Expires})
+		if !h.Ended && h.Name != auth.RootName {
+			due := h.Expires.Add(-expiry.Notice)
+			all = append(all, metrics.Certificate{Kind: expiry.Client, User: h.Name, Expires: h.Expires, Due: due})
 		}
 	}
 	return all

@@ -134,11 +134,7 @@ func (l *Local) TLS() (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	root, err := tls.LoadX509KeyPair(l.Dir.CertFile(ca.RootPair), l.Dir.KeyFile(ca.RootPair))
-	if err != nil {
-		return nil, err
-	}
-	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{root}}
+	config := &tls.Config{RootCAs: x509.NewCertPool()}
 	config.RootCAs.AddCert(issuer)
-	return config, nil
+	return config, endpoint.FollowCertificate(config, l.Dir.CertFile(ca.RootPair), l.Dir.KeyFile(ca.RootPair))
 }

@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 type Verdict struct {
 	Healthy  bool      `json:"healthy"`
 	Problems []Problem `json:"problems"` // the worst first
+	// Notes deserve a look, but leave the cluster healthy.
+	Notes []Problem `json:"notes"`
 	// Quorum is a sentence about how many voters can be reached.
 	Quorum string `json:"quorum"`
 	// Uploads is left out if no member has a bucket.
@@ -42,21 +45,26 @@ type Uploads struct {
 // Judge replaces the verdicts on the cluster and its members. It reads only facts, so it also works
 // on the overview of an earlier release.
 func (c *Cluster) Judge() {
-	c.Verdict = Verdict{Problems: []Problem{}, Quorum: c.quorum()}
+	c.Verdict = Verdict{Problems: []Problem{}, Notes: []Problem{}, Quorum: c.quorum()}
 	if c.Leader == "" {
-		c.report("No member leads, so writes wait", c.Quorum, "clustering.md#when-most-members-are-lost")
+		c.report(c.viewer()+" knows no leader", c.Quorum+" Members that cannot be reached from there may still "+
+			"take writes: run `pando status` on their machines.", "reference/troubleshooting.md#pandonoleader")
 	}
 	for _, alarm := range c.Raised {
 		c.report("The alarm "+alarm+" is raised",
-			"The v3 API takes no keys until somebody runs etcdctl alarm disarm.", "reference/v3.md#alarms")
+			"The v3 API takes no keys until somebody runs `ETCDCTL_API=3 etcdctl alarm disarm`.", "reference/v3.md#alarms")
 	}
 	var all []trouble
 	for i := range c.Members {
 		all = append(all, c.judgeMember(&c.Members[i])...)
 	}
 	slices.SortStableFunc(all, func(a, b trouble) int { return a.rank - b.rank })
-	for _, t := range all {
-		c.report(t.text, t.help, t.page)
+	for _, t := range slices.Concat(all, c.endpointTroubles(), c.clusterNotes()) {
+		if t.applies && t.note {
+			c.Notes = append(c.Notes, Problem{t.text, t.help, t.page})
+		} else if t.applies {
+			c.report(t.text, t.help, t.page)
+		}
 	}
 	c.judgeUploads()
 	if danger := c.SiteDanger; danger != "" {
@@ -78,6 +86,12 @@ func (c *Cluster) Member(id string) Member {
 	}
 	return Member{}
 }
+
+// called is the member's name or, before it has published a name, its ID.
+func (m Member) called() string { return cmp.Or(m.Name, m.ID) }
+
+// viewer says whose view of the cluster this is.
+func (c *Cluster) viewer() string { return cmp.Or(c.Member(c.Self).Name, c.Self, "This client") }
 
 func (c *Cluster) quorum() string {
 	voters, reached, kind := 0, 0, "members"
@@ -106,14 +120,17 @@ func (c *Cluster) judgeMember(m *Member) (found []trouble) {
 		m.BackupLate = s.Backup.Failing || orZero(s.Backup.Age) > 2*s.Backup.Every+300
 	}
 	var labels []string
-	for rank, t := range slices.Concat(c.outages(m, s), shortages(m, s), c.warnings(m, s)) {
+	for rank, t := range slices.Concat(damages(m, s), c.outages(m, s), shortages(m, s), portTroubles(m, s), c.warnings(m, s)) {
 		if t.applies {
 			t.rank = rank
-			found, labels = append(found, t), append(labels, t.label)
+			found = append(found, t)
+		}
+		if t.applies && !t.note && !slices.Contains(labels, t.label) {
+			labels = append(labels, t.label)
 		}
 	}
 	switch {
-	case len(found) > 0:
+	case len(labels) > 0:
 		m.Health, m.Troubled = strings.Join(labels, ", "), true
 	case m.Status == nil && m.Name == "":
 		m.Health = "starting"

@@ -33,7 +33,7 @@ func TestJudge(t *testing.T) {
 		{b: `"status":{"applied":1}`},
 		{b: `"status":{"backup":{"everySeconds":60,"ageSeconds":420}}`},
 		{b: `"status":{"backup":{"everySeconds":60,"ageSeconds":421}}`, want: "The backups of b fail"},
-		{cluster: `"leader":""`, b: `"status":{"backup":{"failing":true}}`, want: "No member leads, so writes wait"},
+		{cluster: `"leader":""`, b: `"status":{"backup":{"failing":true}}`, want: "a knows no leader"},
 		{a: bucket + `9000}}`, b: bucket + `7,"failing":true}}`},
 		{a: bucket + `null}}`, b: bucket + `91}}`, want: "The offsite backups are behind"},
 		{b: bucket + `7}}`, want: "The offsite backups are behind"},

@@ -18,6 +18,17 @@ type Cluster struct {
 	Passwords bool `json:"passwords"`
 	// SiteDanger says which site the quorum depends on, and what helps.
 	SiteDanger string `json:"siteDanger,omitempty"`
+	// BadEndpoints fail, or lead to another cluster. Only a client sets this field.
+	BadEndpoints []BadEndpoint `json:"badEndpoints,omitempty"`
+}
+
+// BadEndpoint is a URL at which a client has not found the cluster.
+type BadEndpoint struct {
+	URL     string `json:"url"`
+	Member  string `json:"member,omitempty"` // the ID of the member that advertises the URL
+	Reason  string `json:"reason"`
+	Given   bool   `json:"given"`   // the user has named the URL
+	Foreign bool   `json:"foreign"` // another cluster responds there
 }
 
 // Member is a member as another one sees it.
@@ -34,6 +45,8 @@ type Member struct {
 	Differs string `json:"differs,omitempty"`
 	// Unhealthy is why its /health fails. Only a client sets this field.
 	Unhealthy string `json:"unhealthy,omitempty"`
+	// MissedBy has the IDs of the members that are not connected to it, or get no report from it.
+	MissedBy []string `json:"missedBy,omitempty"`
 
 	Site             string `json:"site,omitempty"`
 	AvoidsLeadership bool   `json:"avoidsLeadership,omitempty"`
@@ -71,6 +84,21 @@ type Status struct {
 	// Appends are, on the leader, the seconds that each follower took to acknowledge the last few appends, by ID. Those that got
 	// none lately are left out.
 	Appends map[string]float64 `json:"appends,omitempty"`
+
+	// Unhealthy is why it cannot serve.
+	Unhealthy    string `json:"unhealthy,omitempty"`
+	DiskStuck    bool   `json:"diskStuck,omitempty"`
+	FilesMissing bool   `json:"filesMissing,omitempty"`
+	FilesDamaged bool   `json:"filesDamaged,omitempty"`
+	Migrating    bool   `json:"migrating,omitempty"` // the cluster still admits etcd 3
+	// AtLimit is "connections", "watchers" or "streams" while it refuses more of them.
+	AtLimit string `json:"atLimit,omitempty"`
+	// An open port has a CA, but demands no certificate.
+	OpenClientPort bool `json:"openClientPort,omitempty"`
+	OpenPeerPort   bool `json:"openPeerPort,omitempty"`
+	// Overdue has the seconds that are left of the certificates that should have been renewed, by
+	// their kind in package expiry. It names no user.
+	Overdue map[string]float64 `json:"overdueCertificates,omitempty"`
 }
 
 // Backup is what the page shows of a member's backups. It names no directory.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,36 +24,87 @@ type trouble struct {
 	applies          bool
 	text, help, page string
 	rank             int
+	note             bool // it leaves the cluster healthy, and needs no label
+}
+
+func damages(m *Member, s Status) []trouble {
+	return []trouble{{
+		label: "quarantined", applies: s.Quarantined,
+		text: m.called() + " is quarantined",
+		help: "It " + cmp.Or(m.Differs, "serves no keys, because its data differs") + ".",
+		page: "reference/troubleshooting.md#members-differ",
+	}, {
+		label: "data differs", applies: m.Differs != "" && !s.Quarantined,
+		text: "The data of " + m.called() + " differs",
+		help: "It " + m.Differs + ".",
+		page: "reference/troubleshooting.md#members-differ",
+	}, {
+		label: "files missing", applies: s.FilesMissing,
+		text: "The files of " + m.called() + " are not in its data directory",
+		help: "They were moved, removed or hidden by a mount. Keep the member running, and read its log.",
+		page: "reference/data.md#removed-and-moved-files",
+	}, {
+		label: "damaged", applies: s.FilesDamaged,
+		text: "A file of " + m.called() + " is damaged",
+		help: "Read its log before you restart it, because its memory may hold the only good copy.",
+		page: "reference/troubleshooting.md#damaged-files",
+	}, {
+		label: "disk hangs", applies: s.DiskStuck && !s.DiskFull,
+		text: "The disk of " + m.called() + " hangs",
+		help: "A write to its log has not ended. The member continues by itself when the disk responds.",
+		page: "reference/troubleshooting.md#the-disk-is-slow",
+	}}
 }
 
 func (c *Cluster) outages(m *Member, s Status) []trouble {
+	const peerAway = "reference/troubleshooting.md#pandopeeraway"
 	harmless := ""
 	if m.Replica {
-		harmless = "It is a read replica, so no write waits for it. "
+		harmless = " It is a read replica, so no write waits for it."
 	}
 	port := "peer"
 	if c.Self == "" {
 		port = "client"
 	}
+	var missed []string // members that work for others
+	for _, other := range c.Members {
+		if other.Connected && other.Status != nil && slices.Contains(other.MissedBy, m.ID) {
+			missed = append(missed, other.called())
+		}
+	}
+	why := cmp.Or(s.Unhealthy, m.Unhealthy)
+	alarmed := strings.HasPrefix(why, "ALARM") && (s.V3Full || s.FilesDamaged || len(c.Raised) > 0)
+	explained := alarmed || c.Leader == "" || !m.Connected || s.Quarantined || s.DiskFull || s.DiskStuck
+	silent := m.Connected && m.Status == nil
 	return []trouble{{
-		label: "quarantined", applies: s.Quarantined,
-		text: m.Name + " is quarantined",
-		help: "It " + cmp.Or(m.Differs, "serves no keys, because its data differs") + ".",
-		page: "reference/troubleshooting.md#members-differ",
+		label: "unreachable", applies: m.Name != "" && !m.Connected && m.Status == nil,
+		text: m.called() + " cannot be reached",
+		help: c.viewer() + " gets no response. Check that " + m.called() + " runs, and that its " + port + " port is open." + harmless,
+		page: peerAway,
 	}, {
-		label: "data differs", applies: m.Differs != "" && !s.Quarantined,
-		text: "The data of " + m.Name + " differs",
-		help: "It " + m.Differs + ".",
-		page: "reference/troubleshooting.md#members-differ",
+		label: "cut off", applies: m.Name != "" && !m.Connected && m.Status != nil,
+		text: m.called() + " is cut off from " + c.viewer(),
+		help: "Both members run. Check the network between their peer ports, and their logs." + harmless,
+		page: peerAway,
 	}, {
-		label: "unreachable", applies: m.Name != "" && !m.Connected,
-		text: m.Name + " cannot be reached",
-		help: harmless + "Check that it runs, and that its " + port + " port is open.",
-		page: "clustering.md#replacing-a-member",
+		label: "no report", applies: silent && len(m.MissedBy) > 0,
+		text: m.called() + " does not respond to " + c.viewer(),
+		help: "It is frozen, or new connections between the two members fail. Read both logs.",
+		page: peerAway,
 	}, {
-		label: "unhealthy", applies: m.Unhealthy != "" && c.Leader != "",
-		text: m.Name + " is unhealthy (" + m.Unhealthy + ")",
-		help: "Its log says why.",
+		note: true, applies: silent && len(m.MissedBy) == 0,
+		text: "The health of " + m.called() + " is unknown",
+		help: "It gives no report, as is usual for etcd. Run `pando status` where its client port can be reached.",
+		page: "monitoring.md#health",
+	}, {
+		label: "partly cut off", applies: m.Connected && missed != nil,
+		text: m.called() + " cannot connect to " + strings.Join(missed, ", "),
+		help: "All of them run. Check the network to their peer ports, and the log of " + m.called() + ".",
+		page: peerAway,
+	}, {
+		label: "unhealthy", applies: why != "" && !explained,
+		text: m.called() + " is unhealthy (" + why + ")",
+		help: "Requests fail there. Unless another problem explains that, read its log.",
 		page: "monitoring.md#health",
 	}}
 }
@@ -60,28 +112,29 @@ func (c *Cluster) outages(m *Member, s Status) []trouble {
 func shortages(m *Member, s Status) []trouble {
 	v2, v3 := percent(s.V2Bytes, s.V2Quota), percent(s.V3Bytes, s.V3Quota)
 	return []trouble{{
-		label: "disk full", applies: s.DiskFull,
-		text: "The disk of " + m.Name + " is full",
+		label: "disk full", applies: s.DiskFull && !s.FilesMissing,
+		text: "The disk of " + m.called() + " is full",
 		help: "This member takes no writes. Free some space, and it continues by itself.",
 		page: "reference/troubleshooting.md#the-disk-is-full",
 	}, {
 		label: "near the v2 quota", applies: v2 > nearlyFull,
-		text: fmt.Sprintf("%s uses %.0f %% of the v2 quota", m.Name, v2),
-		help: "From 87 % on only small directories can grow. Delete keys, or give it more memory.",
+		text: fmt.Sprintf("%s uses %.0f %% of the v2 quota", m.called(), v2),
+		help: "From 87 % on only small directories can grow. Delete keys, or give it more memory. " +
+			"Empty directories count too: `pando prune` removes them below a directory that you name.",
 		page: "reference/limits.md#the-quota-of-the-v2-keys",
 	}, {
 		label: "no room for v3", applies: s.V3Full,
-		text: m.Name + " has no room for v3 keys",
+		text: m.called() + " has no room for v3 keys",
 		help: "Its disk or the quota of the v3 API is full.",
 		page: "reference/v3.md#space",
 	}, {
 		label: "near the v3 quota", applies: v3 > nearlyFull && !s.V3Full,
-		text: fmt.Sprintf("%s uses %.0f %% of the v3 quota", m.Name, v3),
+		text: fmt.Sprintf("%s uses %.0f %% of the v3 quota", m.called(), v3),
 		help: "At 100 % it refuses puts. Delete keys and compact, or raise the quota.",
 		page: "reference/v3.md#space",
 	}, {
 		label: "disk nearly full", applies: s.DiskFree != nil && *s.DiskFree < littleRoom && !s.DiskFull,
-		text: "The disk of " + m.Name + " is nearly full",
+		text: "The disk of " + m.called() + " is nearly full",
 		help: humanize.IBytes(uint64(orZero(s.DiskFree))) + " are free. Without any, this member takes no writes.",
 		page: "reference/troubleshooting.md#the-disk-is-full",
 	}}
@@ -92,36 +145,26 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 	if s.ClockAhead < 0 {
 		direction = "behind"
 	}
-	// A member renews its certificates when two thirds of their lifetime are left.
-	certificate, end := orZero(s.Certificate), "has expired"
-	if certificate.Left > 0 {
-		end = "expires in " + Span(certificate.Left)
-	}
 	delay := max(s.Sync, m.Append)
 	absent, address := m.Name == "" && !m.Connected, strings.Join(m.PeerURLs, ", ")
 	return []trouble{{
 		label: "wrong clock", applies: math.Abs(s.ClockAhead) > 1,
-		text: fmt.Sprintf("The clock of %s is %s %s", m.Name, Span(math.Abs(s.ClockAhead)), direction),
+		text: fmt.Sprintf("The clock of %s is %s %s", m.called(), Span(math.Abs(s.ClockAhead)), direction),
 		help: "TTLs go by the cluster's time, which needs most clocks to be right. Run NTP on all members.",
 		page: "reference/troubleshooting.md#a-clock-is-wrong",
 	}, {
-		label: "old certificate", applies: certificate.Left < certificate.Life/3,
-		text: "The certificate of " + m.Name + " " + end,
-		help: "It should have been renewed. Its log says why it was not.",
-		page: "clustering.md#members-certificates",
-	}, {
 		label: "slow", applies: delay > slowWrite,
-		text: m.Name + " is slow",
+		text: m.called() + " is slow",
 		help: fmt.Sprintf("It takes %.0f ms to store a write. Look at its disk, and at the network.", 1000*delay),
 		page: "reference/troubleshooting.md#the-disk-is-slow",
 	}, {
 		label: "behind", applies: m.Behind > manyEntries,
-		text: fmt.Sprintf("%s is %d entries behind", m.Name, m.Behind),
+		text: fmt.Sprintf("%s is %d entries behind", m.called(), m.Behind),
 		help: "It catches up by itself if its disk and the network let it.",
 		page: "reference/troubleshooting.md#the-disk-is-slow",
 	}, {
 		label: "backups fail", applies: m.BackupLate && c.Leader != "",
-		text: "The backups of " + m.Name + " fail",
+		text: "The backups of " + m.called() + " fail",
 		help: "Its log says why. The earlier backups are kept.",
 		page: "backup.md#scheduled-backups",
 	}, {
@@ -134,6 +177,16 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		text: "A new member has not started",
 		help: "It was added for " + address + ". Start it with --initial-cluster-state existing, or remove it.",
 		page: "reference/static-cluster.md#add-a-member",
+	}}
+}
+
+// clusterNotes concern no single member.
+func (c *Cluster) clusterNotes() []trouble {
+	return []trouble{{
+		note: true, applies: slices.ContainsFunc(c.Members, func(m Member) bool { return orZero(m.Status).Migrating }),
+		text: "The move from etcd is not finished",
+		help: "Automatic compaction is off meanwhile. Once all members run Pando for good, run `pando migrate finish`.",
+		page: "migration.md#move-a-running-cluster",
 	}}
 }
 

@@ -141,11 +141,25 @@ tests:
     input_series:
       - {series: 'pando_certificate_expiration_timestamp_seconds{job="pando",instance="a",certificate="member"}', values: 7776000x30}
       - {series: 'pando_certificate_expiration_timestamp_seconds{job="pando",instance="b",certificate="client",user="app"}', values: 86400x30}
+      - {series: 'pando_certificate_due_timestamp_seconds{job="pando",instance="b",certificate="client",user="app"}', values: 0x30}
+      - {series: 'pando_certificate_expiration_timestamp_seconds{job="pando",instance="short-lived"}', values: 86400x30}
+      - {series: 'pando_certificate_due_timestamp_seconds{job="pando",instance="short-lived"}', values: 69120x30}
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="PandoCertificateExpires",instance="b"}', value: 1}
+
+  - name: one port refuses connections, and another did so long ago
+    interval: 1m
+    input_series:
+      - {series: 'pando_connections_refused_total{job="pando",instance="a",port="client"}', values: 0+1x20}
+      - {series: 'pando_connections_refused_total{job="pando",instance="b",port="client"}', values: 7x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PandoConnectionsRefused",instance="a"}', value: 1}
 
   - name: one clock is behind, and only its member is named
     interval: 1m

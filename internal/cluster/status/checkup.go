@@ -1,0 +1,73 @@
+package status
+
+import (
+	"context"
+	"time"
+
+	"pando/internal/cluster/status/overview"
+	"pando/internal/host/wait"
+)
+
+// question is the body of a request for a member's status. Earlier releases send none, and ignore it.
+type question string
+
+const (
+	statusOnly  question = ""
+	fullCheckup question = "checkup"
+)
+
+// MarshalBinary implements encoding.BinaryMarshaler.
+func (q question) MarshalBinary() ([]byte, error) { return []byte(q), nil }
+
+// UnmarshalBinary implements encoding.BinaryUnmarshaler.
+func (q *question) UnmarshalBinary(text []byte) error {
+	*q = question(text)
+	return nil
+}
+
+// These limits do not grow with the election timeout, because `pando status` waits four seconds.
+const (
+	readTimeout    = 2 * time.Second
+	checkupTimeout = 3 * time.Second
+)
+
+// checkup is the status with all that only an operator needs. As for /health, the member has to show
+// its health by a linearizable read.
+func (r *Reporter) checkup(ctx context.Context) overview.Status {
+	now := r.status()
+	now.Unhealthy = r.Member.WhyUnhealthy()
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	if now.Unhealthy == "" && r.Member.ReadIndex(ctx) != nil {
+		now.Unhealthy = "its linearizable reads time out"
+	}
+	now.DiskStuck = r.Member.Status().DiskStuck
+	now.FilesMissing, now.FilesDamaged = r.Files()
+	now.Migrating = r.Member.Compat.Migrating()
+	now.AtLimit = r.reachedLimit()
+	if wait.Closed(r.Member.Guarded()) {
+		now.OpenClientPort, now.OpenPeerPort = r.Ports.Unguarded()
+	}
+	now.Overdue = map[string]float64{}
+	for _, c := range r.Ports.ReviewCertificates() {
+		left := time.Until(c.Expires).Seconds()
+		least, listed := now.Overdue[c.Kind]
+		if time.Now().After(c.Due) && (!listed || left < least) {
+			now.Overdue[c.Kind] = left
+		}
+	}
+	return now
+}
+
+// reachedLimit returns what clients cannot open any more of, or "".
+func (r *Reporter) reachedLimit() string {
+	switch u := r.Budget.Usage(); {
+	case r.Ports.Crowded():
+		return "connections"
+	case u.Limit.Watchers > 0 && u.Used.Watchers >= u.Limit.Watchers:
+		return "watchers"
+	case u.Limit.Streams > 0 && u.Used.Streams >= u.Limit.Streams:
+		return "streams"
+	}
+	return ""
+}

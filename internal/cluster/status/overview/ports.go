@@ -1,0 +1,80 @@
+package overview
+
+// portTroubles keep clients or members out of a member that works, or let strangers in.
+func portTroubles(m *Member, s Status) []trouble {
+	name, raise := m.called(), "--max-"+s.AtLimit
+	if s.AtLimit == "connections" {
+		raise += " or the limit of open files"
+	}
+	// A self-managed member renews its certificates when two thirds of their lifetime are left.
+	own := orZero(s.Certificate)
+	overdue := func(kind, subject, help string) trouble {
+		left, listed := s.Overdue[kind]
+		ofClient := kind == "client"
+		return trouble{
+			label: "old certificate", applies: listed && (ofClient || own.Left >= own.Life/3), note: ofClient,
+			text: subject + " " + name + " " + ends(left), help: help,
+			page: "reference/troubleshooting.md#pandocertificateexpires",
+		}
+	}
+	const notRenewed = "It should have been renewed. The member's log says why it was not."
+	return []trouble{
+		{
+			label: "at its limit", applies: s.AtLimit != "",
+			text: name + " has too many " + s.AtLimit + ", and refuses new ones",
+			help: "Unless a client leaks them, raise " + raise + ".",
+			page: "reference/limits.md#limits-with-a-flag",
+		}, {
+			label: "old certificate", applies: own.Left < own.Life/3,
+			text: "The certificate of " + name + " " + ends(own.Left), help: notRenewed,
+			page: "clustering.md#members-certificates",
+		},
+		overdue("member", "The peer certificate of", "Renew --peer-cert-file, and any --peer-client-cert-file, "+
+			"before you restart a member. With an expired certificate, members cannot connect again."),
+		overdue("server", "The server certificate of", "Renew --cert-file. The member needs no restart."),
+		overdue("ca", "A CA certificate of", "Renew or replace the CA. The member's log names it."),
+		overdue("root", "Root's certificate on", notRenewed),
+		overdue("client", "The certificate of a client of", "Search the member's log for \"must be renewed\", which names the client."),
+		{
+			label: "open port", applies: s.OpenClientPort,
+			text: "The client port of " + name + " has a CA, but demands no certificate",
+			help: "Add --client-cert-auth once all clients have certificates. If they need none, omit --trusted-ca-file.",
+			page: "reference/tls.md#who-is-let-in",
+		}, {
+			label: "open port", applies: s.OpenPeerPort,
+			text: "The peer port of " + name + " has a CA, but demands no certificate",
+			help: "Passwords do not protect this port. Add --peer-client-cert-auth.",
+			page: "reference/tls.md#who-is-let-in",
+		},
+	}
+}
+
+func ends(secondsLeft float64) string {
+	if secondsLeft <= 0 {
+		return "has expired"
+	}
+	return "expires in " + Span(secondsLeft)
+}
+
+// endpointTroubles are those that only a client sees. A failing URL that is merely advertised earns a
+// note, because the client may be behind a load balancer or a mapped port.
+func (c *Cluster) endpointTroubles() (all []trouble) {
+	for _, e := range c.BadEndpoints {
+		m := c.Member(e.Member)
+		down := m.ID != "" && m.Status == nil && m.Troubled // which is reported already
+		t := trouble{
+			applies: !down || e.Foreign, note: !e.Given && !e.Foreign,
+			text: "This client cannot use the endpoint " + e.URL, help: "The error is: " + e.Reason + ".",
+			page: "reference/troubleshooting.md#an-endpoint-fails",
+		}
+		if e.Foreign {
+			t.text = "A different cluster responds at " + e.URL
+			t.help = "Clients get other keys there than from the members above: " + e.Reason + ". Keep all data directories."
+		} else if m.ID != "" {
+			t.text = "This client cannot reach " + m.called() + " at " + e.URL
+			t.help += " If other clients fail too, check the firewall and --advertise-client-urls."
+		}
+		all = append(all, t)
+	}
+	return all
+}

@@ -1,0 +1,112 @@
+// Package expiry keeps the one list of a server's certificates that will expire: the certificates of
+// its ports, the certificates that its clients present, and the CAs of both. The metrics,
+// `pando status` and the daily warning all read this list.
+package expiry
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/x509"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/metrics"
+)
+
+// The kinds of certificates, as the metrics label them.
+const (
+	CA     = "ca"
+	Server = "server" // of the client port
+	Member = "member" // of the peer port
+	Client = "client"
+)
+
+const (
+	day = 24 * time.Hour
+	// Notice is how long before its end a long-lived certificate is reported.
+	Notice = 14 * day
+	// maxIssuers bounds a chain, because CAs can sign each other.
+	maxIssuers = 8
+)
+
+// Entry is one certificate of the list.
+type Entry struct {
+	metrics.Certificate
+	Subject string // "" if only the end is known
+	From    string // the host of a client that has presented the certificate
+}
+
+// due returns from when on a renewal is overdue. A short-lived certificate gets a fifth of its
+// lifetime as notice, because tools such as cert-manager renew when a third is left.
+func due(c *x509.Certificate) time.Time {
+	return c.NotAfter.Add(-min(Notice, c.NotAfter.Sub(c.NotBefore)/5))
+}
+
+// Chain returns the entries of a chain's first certificate, and then of its CAs. A trusted CA that has
+// signed nothing in use is not listed, so an old CA may stay in a bundle.
+func Chain(kind string, chain, trusted []*x509.Certificate) (all []Entry) {
+	candidates := slices.Concat(chain[1:], trusted)
+	for c := chain[0]; c != nil && len(all) <= maxIssuers; c = issuer(c, candidates) {
+		end := metrics.Certificate{Kind: kind, Expires: c.NotAfter, Due: due(c)}
+		all = append(all, Entry{Certificate: end, Subject: c.Subject.String()})
+		kind = CA
+	}
+	return all
+}
+
+// issuer returns the longest-lasting certificate of the CA that has signed c. It returns nil for a root.
+func issuer(c *x509.Certificate, candidates []*x509.Certificate) (found *x509.Certificate) {
+	for _, ca := range candidates {
+		keyFits := len(c.AuthorityKeyId) == 0 || bytes.Equal(c.AuthorityKeyId, ca.SubjectKeyId)
+		signed := keyFits && bytes.Equal(c.RawIssuer, ca.RawSubject)
+		if signed && (found == nil || ca.NotAfter.After(found.NotAfter)) {
+			found = ca
+		}
+	}
+	if found == c {
+		return nil
+	}
+	return found
+}
+
+// Earliest returns, for each kind and user, the certificate that is due first. An issued certificate
+// counts only if no certificate of its kind and user is in use.
+func Earliest(inUse []Entry, issued []metrics.Certificate) (all []Entry) {
+	all = slices.SortedFunc(slices.Values(inUse), func(a, b Entry) int { return a.Due.Compare(b.Due) })
+	for _, c := range issued {
+		all = append(all, Entry{Certificate: c})
+	}
+	byLabels := func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.User, b.User)) }
+	slices.SortStableFunc(all, byLabels)
+	return slices.CompactFunc(all, func(a, b Entry) bool { return byLabels(a, b) == 0 })
+}
+
+// Warnings logs overdue renewals. The zero value is ready for any goroutine.
+type Warnings struct {
+	mu     sync.Mutex
+	logged map[metrics.Certificate]time.Time // only entries of the latest list
+}
+
+// Log warns of each overdue entry, unless it has done so within the last day.
+func (w *Warnings) Log(log *zap.Logger, list []Entry) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := w.logged
+	maps.DeleteFunc(before, func(_ metrics.Certificate, at time.Time) bool { return time.Since(at) >= day })
+	w.logged = map[metrics.Certificate]time.Time{}
+	for _, e := range list {
+		if time.Now().Before(e.Due) {
+			continue
+		}
+		key := metrics.Certificate{Kind: e.Kind, User: e.User, Expires: e.Expires.UTC()}
+		w.logged[key] = cmp.Or(before[key], time.Now())
+		if before[key].IsZero() {
+			log.Warn("a certificate must be renewed", zap.String("certificate", e.Kind), zap.Time("expires", e.Expires),
+				zap.String("name", cmp.Or(e.User, e.Subject)), zap.String("client", e.From))
+		}
+	}
+}
