@@ -43,8 +43,12 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	key := clientKey(c.Path)
 	if a != nil {
 		enc.exact, enc.tag = a.exact, tag
-		if a.self != nil {
-			key = a.self.shown(key)
+		switch {
+		case a.self == nil:
+		case a.self.asked == "": // the budget has treated this request as a read of all keys
+			n, enc.mapped = a.self.root(v)
+		default:
+			key = clientKey(a.self.shown(c.Path))
 		}
 	}
 	enc.raw(`{"action":"get","node":{`)
@@ -129,7 +133,8 @@ func (e *encoder) children(n *store.Node, recursive bool) {
 		if e.err != nil {
 			break
 		}
-		if child.Hidden() {
+		node := e.listed(child, false)
+		if node == nil {
 			continue
 		}
 		e.raw(separator)
@@ -138,7 +143,7 @@ func (e *encoder) children(n *store.Node, recursive bool) {
 		e.raw("{")
 		e.key()
 		e.raw(",")
-		e.node(child, recursive, recursive)
+		e.node(node, recursive, recursive)
 		e.leave(above)
 	}
 	if separator == "," {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"mime"
 	"net/http"
 	"net/netip"
 	"path"
@@ -14,6 +15,7 @@ import (
 	"pando/auth"
 	"pando/eventhistory"
 	"pando/store"
+	"pando/tree"
 )
 
 const (
@@ -33,6 +35,7 @@ type Self struct {
 type self struct {
 	ip    netip.Addr
 	names map[string]string // NAME → its key, clean
+	asked string            // the NAME in the request; "" for all names
 	from  uint64            // the index from which a watch shows events of those keys
 }
 
@@ -68,9 +71,10 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 	who := whoIs(v, h.Self.clientOf(r))
 	name, below, _ := strings.Cut(strings.TrimPrefix(asked, "/"), "/")
 	if _, mapped := who.names[name]; name != "" && !mapped {
-		return store.NewError(store.CodeKeyNotFound, "/"+name, v.Index)
+		return store.NewError(store.CodeKeyNotFound, keysPrefix+"/"+name, v.Index)
 	}
-	asText := strings.Contains(r.Header.Get("Accept"), "text/plain")
+	who.asked = name
+	asText := prefersText(r)
 	// An address is no login, so it gives no right to shared keys that v3 protects.
 	if now := h.Guard.At(v); name == "" {
 		maps.DeleteFunc(who.names, func(_, key string) bool { return now.HidesFromV2(key, true) })
@@ -81,11 +85,6 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 		a = &additions{}
 	}
 	a.hidden, a.only, a.self = false, nil, who
-	if !c.Wait && (asText || name == "") {
-		pinned, release := h.pin(w, r, v, "/", memoryOf(v.Root()))
-		defer release()
-		w = pinned
-	}
 	switch {
 	case c.Wait:
 		a.only = who.targets(name, below, c.Recursive)
@@ -94,17 +93,29 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 		c.Since = min(who.from, v.Index+1)
 		return h.watch(w, r, &c, a, nil, p.client)
 	case asText:
-		return h.tellSelf(w, v, who, name, below)
-	case name == "":
-		h.listSelf(w, r, v, who, c.Recursive)
-		return nil
+		pinned, release := h.pin(w, r, v, "/", memoryOf(v.Root()))
+		defer release()
+		return h.tellSelf(pinned, v, who, name, below)
 	}
 	c.Path = path.Join(keysPrefix, who.names[name], below)
 	err := h.read(w, r, &c, a, v, p)
 	if missing, ok := err.(*store.Error); ok {
-		return store.NewError(missing.Code, who.shown(clientKey(missing.Cause)), missing.Index)
+		return store.NewError(missing.Code, who.shown(missing.Cause), missing.Index)
 	}
 	return err
+}
+
+// prefersText reports whether Accept ranks plain text above JSON. In a tie, the earlier type wins.
+func prefersText(r *http.Request) (text bool) {
+	best := 0.0
+	for offer := range strings.SplitSeq(r.Header.Get("Accept"), ",") {
+		kind, parameters, _ := mime.ParseMediaType(offer)
+		quality, _ := strconv.ParseFloat(cmp.Or(parameters["q"], "1"), 64) // an unreadable offer is ignored
+		if quality > best && (kind == "text/plain" || kind == "application/json") {
+			best, text = quality, kind == "text/plain"
+		}
+	}
+	return text
 }
 
 // clientOf is the address that a request is from. A proxy that is trusted speaks for others: the last address in its list that is no
@@ -188,18 +199,28 @@ func (s *self) concerns(e *eventhistory.Event) (concerned, changed bool) {
 	return err == nil && invalid == nil && network.Contains(s.ip), true
 }
 
-// shown is a key of the tree as this client sees it. It does not learn where its keys are.
-func (s *self) shown(key string) string {
-	best, name := "", ""
-	for mapped, dir := range s.names {
-		if withinPath(key, dir) && len(dir) >= len(best) {
-			best, name = dir, mapped
+// shown turns a path in the store into the path that this client sees. Both begin with keysPrefix.
+// The client does not learn where its keys are, so a directory above them appears as the name itself.
+func (s *self) shown(storePath string) string {
+	key, name := cmp.Or(clientKey(storePath), "/"), s.asked
+	if name == "" {
+		name = s.closestName(key)
+	}
+	if name == "" || !withinPath(key, s.names[name]) {
+		return keysPrefix + "/" + name
+	}
+	return path.Join(keysPrefix, name, strings.TrimPrefix(key, s.names[name]))
+}
+
+// closestName returns the first NAME of the deepest mapping that has a key, or "".
+func (s *self) closestName(key string) (closest string) {
+	for _, name := range slices.Sorted(maps.Keys(s.names)) {
+		dir := s.names[name]
+		if withinPath(key, dir) && len(dir) > len(s.names[closest]) {
+			closest = name
 		}
 	}
-	if name == "" {
-		return "/"
-	}
-	return path.Join("/", name, strings.TrimPrefix(key, strings.TrimSuffix(best, "/")))
+	return closest
 }
 
 // sorted are the NAMEs that lead to something.
@@ -212,29 +233,17 @@ func (s *self) sorted(v *store.View) (names []string, nodes []*store.Node) {
 	return names, nodes
 }
 
-// listSelf answers for all NAMEs, as if they were children of one directory.
-func (h *handler) listSelf(w http.ResponseWriter, r *http.Request, v *store.View, who *self, recursive bool) {
-	h.setHeaders(w, v.Index, v)
-	enc := newEncoder(w)
-	defer enc.free()
-	enc.head, enc.now = r.Method == http.MethodHead, h.agreedNow()
-	enc.raw(`{"action":"get","node":{"dir":true`)
-	names, nodes := who.sorted(v)
-	separator := `,"nodes":[`
-	for i, n := range nodes {
-		enc.raw(separator)
-		separator = ","
-		enc.beginAt("/" + names[i])
-		enc.raw("{")
-		enc.key()
-		enc.raw(",")
-		enc.node(n, recursive, recursive)
+// root makes up a directory with a child for each NAME. Its children are stand-ins, because a
+// renamed node would be a copy of the value.
+func (s *self) root(v *store.View) (*store.Node, standIns) {
+	dir, mapped := tree.NewDraft(), standIns{}
+	names, nodes := s.sorted(v)
+	for i, name := range names {
+		child := tree.NewFile(name, "", tree.Attr{})
+		dir.Add(child)
+		mapped[child] = nodes[i]
 	}
-	if len(nodes) > 0 {
-		enc.raw("]")
-	}
-	enc.raw("}}\n")
-	enc.end()
+	return dir.Finish("", tree.Attr{}), mapped
 }
 
 // tellSelf answers with a line for each key, KEY<TAB>VALUE, for shell scripts.
@@ -247,7 +256,7 @@ func (h *handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, name
 			nodes[0], reached = nodes[i].Lookup("/" + below)
 		}
 		if names = []string{path.Join(name, below)}; below != "" && reached <= len(below) || i < 0 {
-			return store.NewError(store.CodeKeyNotFound, "/"+names[0], v.Index)
+			return store.NewError(store.CodeKeyNotFound, keysPrefix+"/"+names[0], v.Index)
 		}
 	}
 	h.setHeaders(w, v.Index, v)
@@ -289,11 +298,11 @@ func (s *self) event(e *eventhistory.Event) *eventhistory.Event {
 			name = ""
 		}
 		return &eventhistory.Event{Action: e.Action, Node: eventhistory.Node{
-			Key: "/" + name, ModifiedIndex: e.Node.ModifiedIndex, CreatedIndex: e.Node.CreatedIndex,
+			Key: keysPrefix + "/" + name, ModifiedIndex: e.Node.ModifiedIndex, CreatedIndex: e.Node.CreatedIndex,
 		}}
 	}
 	seen := &eventhistory.Event{Action: e.Action, Node: e.Node}
-	seen.Node.Key = s.shown(clientKey(e.Node.Key))
+	seen.Node.Key = s.shown(e.Node.Key)
 	if e.PrevNode != nil {
 		before := *e.PrevNode
 		before.Key = seen.Node.Key

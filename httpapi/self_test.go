@@ -49,6 +49,7 @@ func TestSelf(t *testing.T) {
 		{"192.168.0.1", "/v2/self/motd", `"errorCode":100,"message":"Key not found","cause":"/motd"`},
 		{"10.0.0.1", "/v2/self/host/none", `"errorCode":100,"message":"Key not found","cause":"/host/none"`},
 		{"10.0.0.1", "/v2/self/host/../../keys/motd", `Moved Permanently`},
+		{"10.0.0.1", "/v2/self/%2Fweb", `Moved Permanently`},
 		{"10.0.0.1", "/v2/self/host?recursive=maybe", `"errorCode":209`},
 	} {
 		if got := withoutIndexes(ask(g, c.from, c.target).Body.String()); !strings.Contains(got, c.want) {
@@ -131,5 +132,59 @@ func TestMappingIsForRoot(t *testing.T) {
 	}
 	if w := g.do("PUT", "/v2/keys/_selfish", "value=1"); w.Code != http.StatusCreated {
 		t.Errorf("another key: %d %s", w.Code, w.Body)
+	}
+}
+
+// The root of /v2/self is listed like a root of /v2/keys that has the same nodes.
+func TestSelfRootTakesTheParameters(t *testing.T) {
+	g := newRig(t, Options{Self: &Self{}})
+	for key, value := range map[string]string{
+		"a/deep/x": "%ff", "a/_hidden": "x", "b": "text", "c/x": "1",
+		"_self/10.0.0.1/a": "/a", "_self/10.0.0.1/b": "/b", "_self/10.0.0.1/c": "/c",
+	} {
+		g.do("PUT", "/v2/keys/"+key, "value="+value)
+	}
+	want := map[string]string{}
+	for query := range strings.FieldsSeq(`sorted=true encoding=base64 values=false limit=1 after=a depth=2
+		find=x find=a/d findValue=text countKeys=true excerpt=2`) {
+		for _, q := range []string{query, query + "&recursive=true"} {
+			want[q] = g.do("GET", "/v2/keys?"+q, "").Body.String()
+		}
+	}
+	g.do("PUT", "/v2/keys/unmapped/x", "value=text")
+	for query, listing := range want {
+		if got := ask(g, "10.0.0.1", "/v2/self?hidden=true&"+query).Body.String(); got != listing {
+			t.Errorf("%s:\n got %swant %s", query, got, listing)
+		}
+	}
+}
+
+func TestSelfShowsTheNameThatWasAskedFor(t *testing.T) {
+	g := mapped(t)
+	for name, key := range map[string]string{"all": "/web", "1st": "/web/1", "_top": "/", "lost": "/no/thing"} {
+		g.do("PUT", "/v2/keys/_self/10.0.0.1/"+name, "value="+key)
+	}
+	g.do("PUT", "/v2/keys/web/1/port", "value=82")
+	watch := fmt.Sprint("?wait=true&recursive=true&waitIndex=", g.View().Index)
+	for target, key := range map[string]string{
+		"/host/port": "/host/port", "/1st/port": "/1st/port", "/all/1/port": "/all/1/port", "/_top": "/_top/motd",
+		"/all" + watch: "/all/1/port", "/host" + watch: "/host/port", watch: "/1st/port",
+		"": "/_top", "/1st/none": "/1st/none", "/10": "/10", "/lost": "/lost",
+	} {
+		if got := ask(g, "10.0.0.1", "/v2/self"+target).Body.String(); !strings.Contains(got, `:"`+key+`"`) {
+			t.Errorf("%s lacks %s: %s", target, key, got)
+		}
+	}
+}
+
+func TestSelfSendsThePreferredFormat(t *testing.T) {
+	g := mapped(t)
+	for accept, want := range map[string]string{
+		"application/json, text/plain, */*": "{", "*/*": "{", "text/plain;q=0": "{", "text/plain;q=0.5, application/json": "{",
+		"text/plain, application/json": "/", "application/json;q=0.1, text/plain; charset=utf-8": "/",
+	} {
+		if got := ask(g, "10.0.0.1", "/v2/self", "Accept", accept).Body.String(); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: %s", accept, got)
+		}
 	}
 }
