@@ -19,7 +19,7 @@ import (
 type difference struct {
 	where  string // matches "STEP: QUESTION"
 	text   string // matches the text that is ignored on both sides
-	manual string // occurs in compatibility.md
+	manual string // occurs in docs/reference/compatibility.md
 }
 
 var differences = []difference{

@@ -19,7 +19,7 @@ func TestSmallHistoryStaysByDefault(t *testing.T) {
 			for range 3 {
 				m.insist("POST", "/v3/kv/put", `{"key":"aw==","value":"`+value+`"}`, "revision")
 			}
-			time.Sleep(70 * time.Minute)
+			c.pass(float64(70 * time.Minute / c.election))
 		}
 		const oldest = `{"key":"aw==","revision":2}`
 		age("")
