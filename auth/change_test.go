@@ -148,3 +148,29 @@ func TestGuestIsWarnedOf(t *testing.T) {
 		t.Error(logs.All())
 	}
 }
+
+// A grant or a revocation changes the one right that it names.
+func TestEachRightIsGrantedAndRevokedAlone(t *testing.T) {
+	s, m, _ := service(t)
+	key := []string{"/k"}
+	role(t, s, "r", key, key)
+	weak(t, s, m, "u", "p", "r")
+	reading, writing := &Permissions{KV: Patterns{Read: key}}, &Permissions{KV: Patterns{Write: key}}
+	may := func(write bool) bool {
+		return s.AllowKey(t.Context(), m.View(), Credentials{User: "u", Password: "p"}, Want{Key: "/k", Write: write}) == nil
+	}
+	for i, step := range []struct {
+		grant, revoke *Permissions
+		reads, writes bool
+	}{
+		{revoke: writing, reads: true},
+		{grant: writing, revoke: reading, writes: true},
+		{grant: reading, revoke: writing, reads: true},
+		{revoke: reading},
+	} {
+		_, _, err := s.PutRole(t.Context(), "", Role{Role: "r", Grant: step.grant, Revoke: step.revoke})
+		if err != nil || may(false) != step.reads || may(true) != step.writes {
+			t.Errorf("after step %d, the user may read: %t, and write: %t; %v", i, may(false), may(true), err)
+		}
+	}
+}

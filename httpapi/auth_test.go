@@ -264,3 +264,15 @@ func TestChangeOfRecordsCatchesUp(t *testing.T) {
 	g.barrier = func() { put(200, "enable", "") }
 	put(401, "roles/r", grant) // and not that it has been granted
 }
+
+func TestAWatchNeedsTheRightToEachPath(t *testing.T) {
+	g := newAuthRig(t)
+	for paths, want := range map[string]int{
+		"/u1 /u2 /u3": 200, "/secret /u2 /u3": 401, "/u1 /secret /u3": 401, "/u1 /u2 /secret": 401,
+	} {
+		target := "/v2/keys/?wait=true&waitTimeout=0&only=" + strings.ReplaceAll(paths, " ", "&only=")
+		if w := g.as("u:upw", "GET", target, ""); w.Code != want {
+			t.Errorf("%s: %d, want %d", paths, w.Code, want)
+		}
+	}
+}

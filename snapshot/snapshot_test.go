@@ -224,12 +224,44 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+// framed returns a file that has the right checksum for its fields.
+func framed(fields []byte) []byte {
+	file := appendFixed(protowire.AppendTag(nil, 1, protowire.VarintType), crc32.Checksum(fields, castagnoli))
+	return protowire.AppendBytes(protowire.AppendTag(file, 2, protowire.BytesType), fields)
+}
+
+// A right checksum does not make a snapshot valid. Random damage never gets past the checksum, so
+// TestDamage cannot notice if another check is missing.
+func TestMalformedFileWithARightChecksum(t *testing.T) {
+	covering := func(index uint64) []byte { return appendMeta(nil, meta(index)) }
+	withField := func(number protowire.Number, kind protowire.Type) []byte {
+		return append(protowire.AppendTag(covering(1), number, kind), 0)
+	}
+	for name, c := range map[string]struct {
+		fields []byte
+		want   error
+	}{
+		"an unknown number":     {withField(9, protowire.VarintType), nil},
+		"unknown bytes":         {withField(9, protowire.BytesType), nil},
+		"no metadata":           {nil, errFrame},
+		"index 0":               {covering(0), errFrame},
+		"field 0":               {withField(0, protowire.VarintType), errFrame},
+		"a field of fixed size": {withField(9, protowire.Fixed32Type), errFrame},
+		"a group":               {withField(9, protowire.StartGroupType), errFrame},
+		"half a tag":            {append(covering(1), 0x80), errFrame},
+	} {
+		file := framed(c.fields)
+		if _, err := parse(bytes.NewReader(file), int64(len(file)), nil); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+}
+
 // A length that the file has no room for is refused, and nobody gets anything of it.
 func TestLengthBeyondTheFile(t *testing.T) {
 	for _, length := range []uint64{1, 1 << 31, 1 << 62, 1<<63 - 1, 1 << 63, 1<<64 - 1} {
 		data := protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.BytesType), length)
-		file := appendFixed(protowire.AppendTag(nil, 1, protowire.VarintType), crc32.Checksum(data, castagnoli))
-		file = protowire.AppendBytes(protowire.AppendTag(file, 2, protowire.BytesType), data)
+		file := framed(data)
 		if _, err := parse(bytes.NewReader(file), int64(len(file)), nil); !errors.Is(err, errFrame) {
 			t.Errorf("length %d: %v", length, err)
 		}

@@ -14,6 +14,9 @@ import (
 // The servers have the keys /open/s/k and /shut/s/k, and each has a sibling with a lease.
 const allowedDir, forbiddenDir = "open", "shut"
 
+// otherAllowedDir differs from allowedDir, because the server drops or refuses a repeated path.
+const otherAllowedDir = allowedDir + "/other"
+
 var leaseIn = map[string]string{allowedDir: "1", forbiddenDir: "2"}
 
 // traits say what a request does below /$/s.
@@ -167,12 +170,15 @@ func (r keyRequest) in(dirs ...string) string {
 	})
 }
 
-// forbidden returns the request for the forbidden directory: alone, first and last.
+// forbidden returns the request for the forbidden directory: alone, first, in the middle and last.
 func (r keyRequest) forbidden() []string {
 	if !repeated.MatchString(r.text) {
 		return []string{r.in(forbiddenDir)}
 	}
-	return []string{r.in(forbiddenDir), r.in(forbiddenDir, allowedDir), r.in(allowedDir, forbiddenDir)}
+	return []string{
+		r.in(forbiddenDir), r.in(forbiddenDir, allowedDir), r.in(allowedDir, forbiddenDir, otherAllowedDir),
+		r.in(allowedDir, forbiddenDir),
+	}
 }
 
 // keyRoutes returns the HTTP routes that leave the check of rights to their handlers.
