@@ -16,6 +16,7 @@
 //	table.go    the records of a View; parsed.go parses each once, when it is needed
 //	login.go    a name and a password against a record, in bounded memory
 //	memory.go   verified passwords, and who is answered from them while somebody guesses
+//	refusals.go wrong passwords that need no second check
 //	queues.go   whose password is checked next, and how much work that may take
 //	match.go    the patterns of a role against a key
 //	service.go  the questions: may this request do that?
@@ -29,6 +30,7 @@
 //
 // It promises
 //   - that a password is checked with bcrypt once, and from then on with a keyed hash in memory, until another password is set;
+//   - that a repeated wrong password costs no second check, and does not count as a guess;
 //   - that an unknown user costs as much time as a wrong password, and that this package keeps no password;
 //   - that bcrypt never takes more than half of the processors, and an eighth for wrong passwords, and that who floods it from
 //     one address delays those from other addresses by about one check;

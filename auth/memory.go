@@ -8,9 +8,12 @@ import (
 	"hash/maphash"
 	"sync/atomic"
 	"time"
+
+	"pando/internal/host/wait"
 )
 
 // Memory remembers one verified password, so that bcrypt runs once for it. The zero Memory is empty.
+// Wrong passwords are remembered under their Memory too, so a new password needs a new Memory.
 //
 // An answer from memory comes at once, so a client could tell a wrong guess by the delay alone,
 // without waiting for its check. After a wrong password, Memory therefore answers only connections
@@ -112,9 +115,11 @@ func (s *Service) recalls(c *Credentials, m *Memory) bool {
 	address, connection := s.proven.ofClient(m, c)
 	switch {
 	case !m.holds(&sum):
-		m.guessed.Store(new(time.Now()))
-		address.revoke()
-		connection.revoke()
+		if _, repeated := s.refusals.find(s.attemptOf(c, m)); !repeated {
+			m.guessed.Store(new(time.Now()))
+			address.revoke()
+			connection.revoke()
+		}
 		return false
 	case !m.underAttack():
 		address.grant()
@@ -133,16 +138,47 @@ func (s *Service) checkInTurn(ctx context.Context, c Credentials, m *Memory, isR
 	case c.NoWait:
 		return ErrUnverified
 	}
-	password := c.significant()
-	sum := s.keyed.of(password)
-	if err := s.Verify(ctx, c, func() bool { return m.holds(&sum) || isRight(password) }); err != nil {
+	tried := s.attemptOf(&c, m)
+	if err := s.judge(ctx, c, tried, isRight); err != nil {
 		return err
 	}
-	m.verified.Store(&sum)
+	m.verified.Store(&tried.password)
 	address, connection := s.proven.ofClient(m, &c)
 	address.grant()
 	connection.grant()
 	return nil
+}
+
+// judge decides about an attempt when it is the client's turn. A repeated wrong password takes its
+// turn too, or a guesser could search quickly for the old and mistyped passwords of other clients.
+// But that turn ends at once, and the client then waits as long as the first check took.
+func (s *Service) judge(ctx context.Context, c Credentials, tried attempt, isRight func(password string) bool) error {
+	var took time.Duration
+	var right, repeated bool
+	err := s.queues.run(ctx, c.From, func() bool {
+		took, repeated = s.refusals.find(tried)
+		if !repeated {
+			began := time.Now()
+			right = tried.against.holds(&tried.password) || isRight(c.significant())
+			took = time.Since(began)
+		}
+		if !right {
+			s.refusals.add(tried, took)
+		}
+		return right || repeated
+	})
+	if err != nil || right {
+		return err
+	}
+	s.reportWrong(c)
+	if repeated {
+		wait.Sleep(ctx, min(took, maxPause))
+	}
+	return ErrWrongPassword
+}
+
+func (s *Service) attemptOf(c *Credentials, m *Memory) attempt {
+	return attempt{against: m, name: s.keyed.of(c.User), password: s.keyed.of(c.significant())}
 }
 
 // significant is the part of the password that bcrypt looks at.

@@ -24,16 +24,17 @@ type Member interface {
 
 // Service answers what requests may do, and changes users and roles. Its methods may be called from any goroutine.
 type Service struct {
-	member Member
-	log    *zap.Logger
-	queues *queues
-	keyed  *keyed
-	proven proven
-	nobody Memory // of unknown users; it stays empty
-	cost   int    // of bcrypt; the tests' is lower
-	decoy  string // a hash of that cost
-	users  parsedFiles[account]
-	roles  parsedFiles[entry]
+	member   Member
+	log      *zap.Logger
+	queues   *queues
+	keyed    *keyed
+	proven   proven
+	refusals refusals
+	nobody   Memory // of unknown users; it stays empty
+	cost     int    // of bcrypt; the tests' is lower
+	decoy    string // a hash of that cost
+	users    parsedFiles[account]
+	roles    parsedFiles[entry]
 	// wrong keeps a flood of wrong passwords from flooding the log.
 	wrong rate.Sometimes
 }

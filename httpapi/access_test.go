@@ -21,6 +21,7 @@ type usersV3 struct{ enabled bool }
 func (u *usersV3) Enabled() bool                     { return u.enabled }
 func (*usersV3) Revision() uint64                    { return 1 }
 func (*usersV3) IsRoot(name string) bool             { return name == "root" }
+func (*usersV3) Exists(string) bool                  { return true }
 func (*usersV3) HasPassword(_, password string) bool { return password == "v3" }
 
 // unchanging carries out no command, so that each request meets the same state.

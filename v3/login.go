@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	v2auth "pando/auth"
 	"pando/internal/cluster/compat"
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/traffic"
@@ -54,7 +55,7 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		return nil, asStatus(auth.ErrAuthNotEnabled)
 	}
 	for {
-		revision, err := a.checkPassword(ctx, users, r)
+		revision, err := a.checkPassword(ctx, r)
 		if err != nil {
 			return nil, asStatus(err)
 		}
@@ -89,16 +90,38 @@ func (a *authServer) alignFirstRelease(ctx context.Context, secret string) error
 }
 
 // checkPassword returns the revision of the users at which the password was right. An unknown user takes as long as a known one.
-func (a *authServer) checkPassword(ctx context.Context, users auth.AuthStore, r *pb.AuthenticateRequest) (revision uint64, err error) {
+func (a *authServer) checkPassword(ctx context.Context, r *pb.AuthenticateRequest) (revision uint64, err error) {
 	defer timePassword(ctx, time.Now())
-	turn := a.options.Verify(ctx, r.Name, from(ctx), func() bool {
-		revision, err = users.CheckPassword(r.Name, r.Password)
-		return err == nil
-	})
-	if err == nil && turn != nil {
-		err = busy(ctx)
+	users := a.db.Users()
+	revision = users.Revision()
+	err = a.verify(ctx, v2auth.Credentials{User: r.Name, Password: r.Password, From: from(ctx)})
+	switch {
+	case err == nil:
+		return revision, nil
+	case !errors.Is(err, v2auth.ErrDenied):
+		return 0, busy(ctx)
+	case !users.Enabled():
+		return 0, auth.ErrAuthNotEnabled
+	case users.LacksPassword(r.Name):
+		return 0, auth.ErrNoPasswordUser
 	}
-	return revision, err
+	return 0, auth.ErrAuthFailed
+}
+
+// verify asks the guard, which remembers passwords. A Server without Options.Guard checks every login.
+func (a *authServer) verify(ctx context.Context, who v2auth.Credentials) error {
+	if a.options.Guard.ChecksPasswords() {
+		return a.options.Guard.CheckPasswordV3(ctx, who)
+	}
+	wrong := false
+	err := a.options.Verify(ctx, who.User, who.From, func() bool {
+		wrong = !a.db.Users().HasPassword(who.User, who.Password)
+		return !wrong
+	})
+	if wrong {
+		return v2auth.ErrWrongPassword
+	}
+	return err
 }
 
 // busy is the error for a client that did not get its turn.

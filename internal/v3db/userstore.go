@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/auth"
@@ -215,6 +216,26 @@ func (u Users) Revision() (revision uint64) {
 		}
 	})
 	return revision
+}
+
+// Exists reports whether there is a user of that name.
+func (u Users) Exists(name string) bool { return u.stored(name) != nil }
+
+// LacksPassword reports whether a user exists, and can log in only with a certificate.
+func (u Users) LacksPassword(name string) bool { return u.stored(name).GetOptions().GetNoPassword() }
+
+// stored returns a user's record, or nil.
+func (u Users) stored(name string) (user *authpb.User) {
+	u.d.withFile(func(file backend.Backend) {
+		if file == nil { // the database is closed
+			return
+		}
+		tx := schema.NewAuthBackend(u.d.log, file).ReadTx()
+		tx.RLock()
+		defer tx.RUnlock()
+		user = tx.UnsafeGetUser(name)
+	})
+	return user
 }
 
 // IsRoot reports whether a user has the role root.

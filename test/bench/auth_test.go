@@ -91,13 +91,13 @@ func BenchmarkWrongPasswords(b *testing.B) {
 						return
 					}
 					defer c.close()
-					c.login = basic(fmt.Sprintf("app:%d", g))
 					for ; ; guesses.Add(1) {
 						select {
 						case <-done:
 							return
 						default:
 						}
+						c.login = basic(fmt.Sprintf("app:%d-%d", g, guesses.Load())) // a repetition would cost no check
 						if c.put("/load/x", []byte("value=x")) == nil {
 							b.Error("let in")
 						}

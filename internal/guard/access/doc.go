@@ -10,6 +10,7 @@
 //	guard.go     a member's Guard, which applies the rule to its current state
 //	admission.go deciding again when the rules change before a request is carried out
 //	root.go      recognizing a root by a password or a certificate
+//	passwords.go remembering the checked passwords of the v3 API
 //	shares.go    which requests reach shared keys, and when a share may end
 //	removed.go   which requests reach the history of a copy that the end of a share has removed
 //	tokens.go    the token by which a root of v2 is known in v3

@@ -35,6 +35,8 @@ type UsersV3 interface {
 	Enabled() bool
 	// Revision changes whenever a user or a role does.
 	Revision() uint64
+	// Exists reports whether there is a user of that name.
+	Exists(name string) bool
 	// IsRoot reports whether a user has the role root.
 	IsRoot(name string) bool
 	// HasPassword checks a password with bcrypt. It takes as long for an unknown user.
@@ -79,8 +81,8 @@ type Guard struct {
 	guesses guesses
 	queues  [len(limits)]*turns.Queue // by Cost
 
-	mu    sync.Mutex
-	roots roots // guarded by mu
+	mu       sync.Mutex
+	memories memories // guarded by mu
 }
 
 // New returns the Guard of a member. Nothing has to be closed.

@@ -8,19 +8,6 @@ import (
 	"pando/store"
 )
 
-// roots remembers the verified passwords of v3's roots, who send them with each HTTP request. It
-// holds for one state of the users of both APIs, and has at most one element for each root.
-type roots struct {
-	v2     *store.Node
-	v3     uint64
-	byName map[rootKey]*auth.Memory
-}
-
-type rootKey struct {
-	name string
-	orV2 bool
-}
-
 // allowRootV3 admits a root of the v3 API, and with orV2 one of the v2 API too. Both are usually
 // called root, so the two passwords are tried in one turn: neither counts as a guess at the other.
 func (g *Guard) allowRootV3(ctx context.Context, v *store.View, c auth.Credentials, orV2 bool) error {
@@ -40,13 +27,7 @@ func (g *Guard) allowRootV3(ctx context.Context, v *store.View, c auth.Credentia
 	case c.Anonymous:
 		return auth.ErrDenied
 	}
-	memory := new(auth.Memory)
-	if isRoot {
-		memory = g.memoryOf(rootKey{name, orV2}, v.AuthRecords(), g.o.V3.Revision())
-	}
-	err := g.o.V2.Check(ctx, c, memory, func(password string) bool {
-		return g.o.V3.HasPassword(name, password) || orV2 && g.o.V2.IsRootPassword(v, name, password)
-	})
+	err := g.checkPasswordV3(ctx, v, c, orV2)
 	if err == nil && !(isRoot && g.o.V3.IsRoot(name)) { // the role may have gone during the check
 		return auth.ErrDenied
 	}
@@ -61,16 +42,4 @@ func (g *Guard) WasGuess(name string, refusal error) bool {
 	}
 	_, unknown := g.o.V2.User(g.o.Member.View(), name)
 	return unknown == nil || g.passwordsV3() && g.o.V3.IsRoot(name)
-}
-
-func (g *Guard) memoryOf(key rootKey, v2 *store.Node, v3 uint64) *auth.Memory {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.roots.byName == nil || g.roots.v2 != v2 || g.roots.v3 != v3 {
-		g.roots = roots{v2, v3, map[rootKey]*auth.Memory{}}
-	}
-	if g.roots.byName[key] == nil {
-		g.roots.byName[key] = new(auth.Memory)
-	}
-	return g.roots.byName[key]
 }
