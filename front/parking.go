@@ -163,22 +163,24 @@ func (c *conn) wake() {
 	}
 }
 
-// resume is called by a worker for a connection that was woken. It writes until there is nothing
-// more to write, and parks the connection again. If the response is complete, the next request may
-// be served, by a goroutine of its own.
+// resume gives a connection that was woken one turn of a worker. A connection with more to write goes
+// to the end of a queue. If the response is complete, the next request may be served, by a goroutine
+// of its own.
 func (c *conn) resume(by *worker) {
-	for c.pending != nil {
-		if c.writePending(by) == closeConn {
-			c.close()
-			return
-		}
-		if c.pending != nil && c.park() {
-			return
-		}
+	next := nextRequest
+	if c.pending != nil {
+		next = c.writePending(by)
 	}
-	if c.readAhead != nil {
+	switch {
+	case next == closeConn:
+		c.close()
+	case by.yielded:
+		c.server.bulkWorkers.add(c)
+	case c.pending != nil:
+		c.parkOrEnqueue()
+	case c.readAhead != nil:
 		c.server.wg.Go(c.serve)
-	} else {
+	default:
 		c.parkUntilRequest()
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"strconv"
 	"time"
 
+	"pando/internal/host/pace"
 	"pando/internal/ports/ability"
+	"pando/socket"
 )
 
 const (
@@ -252,10 +254,27 @@ func (w *response) sendDirect(p []byte) {
 // SetReadDeadline does nothing: the body of the request has been read.
 func (w *response) SetReadDeadline(time.Time) error { return nil }
 
-// SetWriteDeadline is called by http.ResponseController.
+// SetWriteDeadline is called by http.ResponseController. While a deadline is set, the socket buffers
+// little, so that writes follow the client's reads. Watches have no deadline, and keep the large buffer.
 func (w *response) SetWriteDeadline(t time.Time) error {
+	switch {
+	case !t.IsZero() && !w.hasDeadline:
+		w.conn.limitUnsent(pace.MaxUnsent)
+	case t.IsZero() && w.hasDeadline:
+		w.conn.limitUnsent(0)
+	}
 	w.hasDeadline = !t.IsZero()
 	return w.conn.sock.SetWriteDeadline(t)
+}
+
+// limitUnsent limits the unsent bytes in a TCP socket. 0 restores the system's default.
+func (c *conn) limitUnsent(n int) {
+	switch sock := c.sock.(type) {
+	case *socket.Conn:
+		sock.LimitUnsent(n)
+	case *socket.Secured:
+		sock.LimitUnsent(n)
+	}
 }
 
 // reset prepares the response for another request. It keeps its buffers, unless they have grown.
@@ -274,6 +293,7 @@ var (
 	_ ability.HoldingWriter  = (*response)(nil)
 	_ ability.NotingWriter   = (*response)(nil)
 	_ ability.ParkingWriter  = (*response)(nil)
+	_ ability.YieldingWriter = (*response)(nil)
 	_ ability.ChunkingWriter = (*response)(nil)
 	_ ability.WholeBody      = (*body)(nil)
 )

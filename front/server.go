@@ -75,6 +75,8 @@ type Server struct {
 	poller  *poller // nil: there is no epoll, and net/http serves everything
 	// The workers for responses after Park, and for those after Hold.
 	parkedWorkers, heldWorkers workers
+	// bulkWorkers continue the parked responses that have more to write than fits into one turn.
+	bulkWorkers workers
 	// longBodies has an element for each connection whose buffer has grown. Further ones wait.
 	longBodies chan struct{}
 	// parkAfter is the constant of that name, except in tests.
@@ -106,6 +108,7 @@ func New(h http.Handler, o Options) *Server {
 		s.options.Held = func() {}
 	}
 	s.parkedWorkers = workers{server: s}
+	s.bulkWorkers = workers{server: s}
 	s.heldWorkers = workers{server: s, backlog: heldPerWorker}
 	var err error
 	s.poller, err = newPoller()

@@ -9,6 +9,13 @@ import (
 // Starting a worker costs more than writing a response.
 const heldPerWorker = 32
 
+// turnSize is how many bytes of messages a worker writes to one connection in one turn. Each message
+// counts as messageCost bytes more, for its framing.
+const (
+	turnSize    = flushSize
+	messageCost = 128
+)
+
 // workers write to parked connections that were woken. There are at most GOMAXPROCS of them, and
 // none while there is nothing to do: ten thousand watchers of one key do not need ten thousand
 // goroutines when it changes.
@@ -28,15 +35,33 @@ type worker struct {
 	// blocked is set once the worker may have to wait. It does not count as running any
 	// more, and ends when it has served its connection.
 	blocked bool
+
+	spent   int  // the bytes of messages in this turn
+	yielded bool // the turn has ended, and the connection has more to write
+}
+
+// endsTurn reports whether a message has to wait for the connection's next turn. A bulk worker gives
+// that turn, so short messages never queue behind long messages or a backlog. A goroutine for each such
+// connection would need buffers for all of them at once.
+func (w *worker) endsTurn(size int) bool {
+	anySize := w.spent == 0 && w.pool == &w.pool.server.bulkWorkers
+	w.spent += size + messageCost
+	w.yielded = w.spent > turnSize && !anySize
+	return w.yielded
 }
 
 // enqueue gives a connection to the workers. The caller has made it busy. Held responses have
 // workers of their own, so that a write is not answered behind ten thousand watchers.
 func (c *conn) enqueue() {
-	p := &c.server.parkedWorkers
 	if c.isHeld() {
-		p = &c.server.heldWorkers
+		c.server.heldWorkers.add(c)
+	} else {
+		c.server.parkedWorkers.add(c)
 	}
+}
+
+// add puts a busy connection at the end of the queue.
+func (p *workers) add(c *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.last == nil {
@@ -66,6 +91,7 @@ func (p *workers) run() {
 		if c == nil {
 			return
 		}
+		w.spent, w.yielded = 0, false
 		c.resume(w)
 	}
 }

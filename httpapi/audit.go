@@ -94,7 +94,7 @@ func (h *handler) serveHistory(w http.ResponseWriter, r *http.Request) error {
 	if _, _, err := h.authorizeRoute(w, r, access.RouteOf(historyRoute)); err != nil { // by what is known now
 		return err
 	}
-	list := &lineList{out: &paced{w, http.NewResponseController(w)}, last: last, text: []byte(`{"records":[`)}
+	list := &lineList{out: &paced{w: w}, last: last, text: []byte(`{"records":[`)}
 	w.Header()["Content-Type"] = typeJSON
 	more, err := h.Cluster.History(r.Context(), query, list.add)
 	if err != nil || list.end(append(gaps, more...)) != nil {

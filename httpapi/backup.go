@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/guard/access"
+	"pando/internal/host/pace"
 	"pando/internal/ports/ability"
 )
 
@@ -63,7 +64,7 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 	}
 	w, release := h.pin(w, r, v, "/", b.Size())
 	defer release()
-	if _, err := b.WriteTo(&paced{w, http.NewResponseController(w)}); err != nil {
+	if _, err := b.WriteTo(&paced{w: w}); err != nil {
 		h.Logger.Info("a client did not read the whole snapshot", zap.String("remote", r.RemoteAddr), zap.Error(err))
 		panic(http.ErrAbortHandler) // it must not look whole
 	}
@@ -85,14 +86,21 @@ func isOwnAddress(ip net.IP) bool {
 	})
 }
 
-// paced gives the client paceTimeout for each piece.
+// paced gives each piece of a response its deadline.
 type paced struct {
-	w       http.ResponseWriter
-	control *http.ResponseController
+	w        http.ResponseWriter
+	schedule pace.Schedule
 }
 
-func (p *paced) Write(b []byte) (int, error) {
-	// What cannot keep deadlines is no connection.
-	_ = p.control.SetWriteDeadline(time.Now().Add(paceTimeout))
-	return p.w.Write(b)
+func (p *paced) Write(b []byte) (written int, err error) {
+	for piece := range slices.Chunk(b, pace.MaxUnsent) {
+		// What cannot keep deadlines is no connection.
+		_ = http.NewResponseController(p.w).SetWriteDeadline(p.schedule.Next(len(piece), paceTimeout))
+		n, err := p.w.Write(piece)
+		written += n
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
 }

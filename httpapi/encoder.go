@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"pando/internal/host/pace"
 	"pando/jsonstring"
 )
 
@@ -14,10 +15,11 @@ import (
 // keys takes no more memory than a short one, and a short one with a single write. One goroutine
 // uses it. It keeps the first error of the connection, and drops what is written after that.
 type encoder struct {
-	buf  []byte
-	out  http.ResponseWriter
-	pace *http.ResponseController // nil until a piece has been sent
-	top  string                   // the key that was asked for
+	buf      []byte
+	out      http.ResponseWriter
+	pace     *http.ResponseController // nil until a piece has been sent
+	schedule pace.Schedule
+	top      string // the key that was asked for
 	// path is the escaped key of the directory that is being listed.
 	path []byte
 	// exactPath is that key as it is stored. It is kept only if exact is set.
@@ -68,7 +70,7 @@ func (e *encoder) spill() {
 	}
 }
 
-// flush sends the buffer before the answer is complete. The client has paceTimeout to read it: a
+// flush sends the buffer before the answer is complete. The client has to keep reading, because a
 // listing keeps an old state of the whole tree in memory until its last byte has been sent.
 func (e *encoder) flush() {
 	if e.pace == nil && !e.head && !e.line {
@@ -98,7 +100,7 @@ func (e *encoder) send() {
 	if e.err == nil && !e.head {
 		if e.pace != nil {
 			// What cannot keep deadlines is no connection.
-			_ = e.pace.SetWriteDeadline(time.Now().Add(paceTimeout))
+			_ = e.pace.SetWriteDeadline(e.schedule.Next(len(e.buf), paceTimeout))
 		}
 		_, e.err = e.out.Write(e.buf)
 	}

@@ -8,12 +8,13 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/guard/budget"
+	"pando/internal/host/pace"
 )
 
 const (
 	// paceTimeout is how long a client may take for each 32 KiB of a body that it sends, or of a
 	// long answer that it reads.
-	paceTimeout = 30 * time.Second
+	paceTimeout = pace.Timeout
 	// maxDiscard is how much of a refused body is read.
 	maxDiscard = 10 << 20
 	// maxParameters is how many pairs a query or a form may have, as in net/url.
@@ -77,7 +78,7 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		MaxHeaderBytes:               l.HeaderBytes,
 		Protocols:                    protocols,
 		HTTP2: &http.HTTP2Config{
-			MaxConcurrentStreams: l.Streams, WriteByteTimeout: paceTimeout,
+			MaxConcurrentStreams: l.Streams, WriteByteTimeout: pace.MaxSaved * paceTimeout,
 			MaxReadFrameSize: 16 << 10, // a proxy keeps a buffer of this size for each open gRPC stream
 			// No budget counts what has arrived and is not read yet.
 			MaxReceiveBufferPerConnection: 256 << 10, MaxReceiveBufferPerStream: 256 << 10,

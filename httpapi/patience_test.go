@@ -195,3 +195,21 @@ func TestAListingThatNobodyReadsIsCut(t *testing.T) {
 		}
 	})
 }
+
+// Buffers hide a client's reads from the server, and then take much at once.
+func TestAListingThatIsTakenInStepsIsNotCut(t *testing.T) {
+	withPatience(t, func(t *testing.T, g *rig, dial func() *client) {
+		const step = 4 // chunks
+		g.do("PUT", "/v2/keys/d/k", "value="+strings.Repeat("v", 4*step*chunkSize))
+		body := dial().get("/v2/keys/d").Body
+		for {
+			_, err := io.CopyN(io.Discard, body, step*chunkSize)
+			if err == io.EOF {
+				return
+			} else if err != nil {
+				t.Fatal(err)
+			}
+			pass(step * paceTimeout)
+		}
+	})
+}

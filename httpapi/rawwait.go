@@ -109,6 +109,10 @@ func (k *keyWait) targets() []eventhistory.Target {
 func (k *keyWait) answerIfDue(w http.ResponseWriter, wake func()) (done bool) {
 	changed, err := k.awaitedState(wake)
 	switch {
+	case changed != nil && yields(w, k.valueSize(changed)):
+		k.watcher.Close()
+		k.watcher = nil // so that the next call looks at the key again
+		return false
 	case changed != nil || err != nil:
 	case k.led().Err() != nil:
 		err = errNoLeader
@@ -124,6 +128,15 @@ func (k *keyWait) answerIfDue(w http.ResponseWriter, wake func()) (done bool) {
 		k.fail(w, someRawGet, err)
 	}
 	return true
+}
+
+// valueSize returns the size of the key's value in a View, or 0 if the key is missing.
+func (k *keyWait) valueSize(v *store.View) int {
+	n, _ := v.Lookup(k.permit.path)
+	if n == nil {
+		return 0
+	}
+	return len(n.Value())
 }
 
 // awaitedState returns a View in which the key differs from what the client knows, or nil. After

@@ -182,9 +182,20 @@ func (w interruptedWriter) serve(h http.Handler, r *http.Request, parks bool) {
 // parkedWriter is a response that can be parked, as in package front.
 type parkedWriter struct {
 	interruptedWriter
-	woken chan struct{}
-	write func(http.ResponseWriter) bool
-	end   func()
+	woken   chan struct{}
+	write   func(http.ResponseWriter) bool
+	end     func()
+	yielded bool
+}
+
+// Yields postpones every message once, so the tests also put their changes between two turns.
+func (p *parkedWriter) Yields(int) bool {
+	p.Call()
+	p.yielded = !p.yielded
+	if p.yielded {
+		p.woken <- struct{}{}
+	}
+	return p.yielded
 }
 
 func (p *parkedWriter) Waker() func() { return func() { p.woken <- struct{}{} } }

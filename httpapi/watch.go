@@ -24,6 +24,12 @@ func parkerOf(w http.ResponseWriter) ability.ParkingWriter {
 	return parking
 }
 
+// yields is ability.YieldingWriter.Yields. Any other response has its own goroutine, and never yields.
+func yields(w http.ResponseWriter, size int) bool {
+	shared, ok := w.(ability.YieldingWriter)
+	return ok && shared.Yields(size)
+}
+
 // newWaker returns the wake function of a response that cannot be parked. wake never blocks, and
 // woken is never closed.
 func newWaker() (wake func(), woken <-chan struct{}) {
@@ -115,6 +121,7 @@ type watchResponse struct {
 	*handler
 	cost    int64 // in the budget
 	watcher *eventhistory.Watcher
+	next    *eventhistory.Event // has been polled, and waits for the next turn
 	path    string
 	stream  bool
 	marks   *bookmarks // nil for a watch as etcd has them
@@ -169,6 +176,10 @@ func (wr *watchResponse) writeEvents(w http.ResponseWriter) (done bool) {
 		case e == nil:
 			return wr.marks.sendIfDue(w, reached)
 		}
+		if yields(w, e.Size()) {
+			wr.next = e
+			return false
+		}
 		if wr.marks.skips(e) {
 			continue
 		}
@@ -181,6 +192,10 @@ func (wr *watchResponse) writeEvents(w http.ResponseWriter) (done bool) {
 // poll returns the next event without waiting. If there is none, it returns how far the watch has
 // come, for bookmarks alone.
 func (wr *watchResponse) poll() (e *eventhistory.Event, reached uint64, err error) {
+	if wr.next != nil {
+		e, wr.next = wr.next, nil
+		return e, 0, nil
+	}
 	if wr.marks == nil {
 		e, err = wr.watcher.Poll()
 		return e, 0, err

@@ -7,14 +7,15 @@ import (
 	"net/http"
 	"time"
 
+	"pando/internal/host/pace"
 	"pando/internal/ports/framing"
 )
 
 const (
 	// paceTimeout is how long a client may take for each paceBytes of a body, and for each piece of an answer, as on a
 	// member's port.
-	paceTimeout = 30 * time.Second
-	paceBytes   = 32 << 10
+	paceTimeout = pace.Timeout
+	paceBytes   = pace.Piece
 )
 
 // pacedBody gives a client a deadline for each piece of its body. After the last the connection may be silent for as
@@ -52,38 +53,40 @@ func (b *pacedBody) deadline(t time.Time) { _ = b.c.SetReadDeadline(t) }
 // Between pieces nothing is timed.
 type pacedWriter struct {
 	http.ResponseWriter
-	c    *http.ResponseController
-	pace time.Duration // for each piece
+	c        *http.ResponseController
+	pace     time.Duration // for each piece
+	schedule pace.Schedule
 }
 
 func newPacedWriter(w http.ResponseWriter, pace time.Duration) *pacedWriter {
-	return &pacedWriter{w, http.NewResponseController(w), pace}
+	return &pacedWriter{ResponseWriter: w, c: http.NewResponseController(w), pace: pace}
 }
 
 func (w *pacedWriter) Write(b []byte) (int, error) {
-	defer w.timed()()
+	defer w.timed(len(b))()
 	return w.ResponseWriter.Write(b)
 }
 
 // FlushError is what http.ResponseController calls.
 func (w *pacedWriter) FlushError() error {
-	defer w.timed()()
+	defer w.timed(0)()
 	return w.c.Flush()
 }
 
 // Hijack keeps the pace for a WebSocket.
 func (w *pacedWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	c, buffers, err := w.c.Hijack()
-	return pacedConn{c, w.pace}, buffers, err
+	return &pacedConn{Conn: c, pace: w.pace}, buffers, err
 }
 
 type pacedConn struct {
 	net.Conn
-	pace time.Duration // for each piece
+	pace     time.Duration // for each piece
+	schedule pace.Schedule
 }
 
-func (c pacedConn) Write(b []byte) (int, error) {
-	if err := c.SetWriteDeadline(time.Now().Add(c.pace)); err != nil {
+func (c *pacedConn) Write(b []byte) (int, error) {
+	if err := c.SetWriteDeadline(c.schedule.Next(len(b), c.pace)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(b)
@@ -92,14 +95,17 @@ func (c pacedConn) Write(b []byte) (int, error) {
 // Unwrap lets http.ResponseController find the rest.
 func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// timed begins the time of one piece, and returns what ends it.
-func (w *pacedWriter) timed() func() {
-	w.Moved()
+// timed begins the time for writing n bytes, and returns what ends it.
+func (w *pacedWriter) timed(n int) func() {
+	w.allow(n)
 	return func() { _ = w.c.SetWriteDeadline(time.Time{}) }
 }
 
-// Moved implements framing.Paced. What cannot keep deadlines is no connection.
-func (w *pacedWriter) Moved() { _ = w.c.SetWriteDeadline(time.Now().Add(w.pace)) }
+// Moved implements framing.Paced.
+func (w *pacedWriter) Moved() { w.allow(paceBytes) }
+
+// allow sets the deadline for n more bytes. A writer that is no connection has no deadlines.
+func (w *pacedWriter) allow(n int) { _ = w.c.SetWriteDeadline(w.schedule.Next(n, w.pace)) }
 
 // Package framing finds this by type assertion.
 var _ framing.Paced = (*pacedWriter)(nil)

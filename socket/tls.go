@@ -130,6 +130,13 @@ func (w *Wire) Secure(c *tls.Conn) *Secured {
 // SyscallConn implements syscall.Conn. The descriptor is for polling.
 func (s *Secured) SyscallConn() (syscall.RawConn, error) { return s.wire.raw, nil }
 
+// LimitUnsent is Conn.LimitUnsent. It has no effect on a Unix socket.
+func (s *Secured) LimitUnsent(n int) {
+	if tcp, ok := s.wire.Conn.(*Conn); ok {
+		tcp.LimitUnsent(n)
+	}
+}
+
 // ReadNow is the function of that name. more says that it has to be called again, although no poll
 // will report anything: TLS may hold bytes, or the end.
 func (s *Secured) ReadNow(p []byte) (n int, more bool, err error) {

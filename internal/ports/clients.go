@@ -13,11 +13,13 @@ import (
 	"pando/httpapi"
 	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/host/pace"
 	"pando/internal/host/wait"
 	"pando/internal/ports/ability"
 	"pando/internal/ports/failover"
 	"pando/internal/ports/inbox"
 	"pando/proxy"
+	"pando/socket"
 	v3 "pando/v3"
 )
 
@@ -217,15 +219,28 @@ func (p *Ports) ServeProxy(to *proxy.Proxy, b *budget.Budget) {
 	p.serveMetrics(to)
 }
 
-// openAccounts gives each connection of a port an account in a budget.
+// openAccounts gives each connection of a port an account in a budget, and limits its unsent bytes.
 func openAccounts(port *http.Server, b *budget.Budget) {
 	remember := port.ConnContext
 	port.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		ours := socketOf(c)
+		ours.limitUnsent()
 		account := b.Open(ours.Conn)
 		if ours.account.Store(account); ours.Closed() { // its certificate has just been revoked
 			account.Close()
 		}
 		return budget.NewContext(remember(ctx, c), account)
+	}
+}
+
+// limitUnsent makes writes follow the client's reads, as package pace needs. A handler of net/http
+// cannot reach its socket, so the limit holds for the connection's whole life.
+func (c *limitedConn) limitUnsent() {
+	below := c.Conn
+	if c.wire != nil {
+		below = c.wire.Conn
+	}
+	if tcp, ok := socket.Direct(below).(*socket.Conn); ok {
+		tcp.LimitUnsent(pace.MaxUnsent)
 	}
 }

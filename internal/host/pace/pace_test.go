@@ -1,0 +1,45 @@
+package pace
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// The buffers take a step's bytes at once, and take no more until the client has read those bytes.
+func TestOnlyAClientBelowTheRateMissesADeadline(t *testing.T) {
+	for _, c := range []struct {
+		step     int           // in pieces
+		perPiece time.Duration // that the client takes
+		cut      bool
+	}{
+		{1, Timeout, false}, {4, Timeout, false}, {MaxSaved - 1, Timeout, false}, {100, Timeout / 20, false},
+		{1, Timeout * 11 / 10, true}, {4, Timeout * 11 / 10, true}, {100, Timeout, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var s Schedule
+			cut := false
+			for piece := range 300 {
+				deadline := s.Next(Piece, Timeout)
+				if piece > 0 && piece%c.step == 0 {
+					time.Sleep(time.Duration(c.step) * c.perPiece)
+				}
+				cut = cut || time.Now().After(deadline)
+			}
+			if cut != c.cut {
+				t.Errorf("%+v: cut is %t", c, cut)
+			}
+		})
+	}
+}
+
+func TestSmallWritesSaveUpLittle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s Schedule
+		for range 100 {
+			if left := time.Until(s.Next(100, Timeout)); left != Timeout {
+				t.Fatalf("a write gets %v", left)
+			}
+		}
+	})
+}
