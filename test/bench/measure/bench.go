@@ -19,17 +19,18 @@ import (
 
 // Form is how much is done.
 type Form struct {
-	Rounds   int           // turns of each subject
-	Duration time.Duration // of one load
-	Turns    int           // that the sides of a comparison take within it
-	Quiet    time.Duration // that a server has next to nothing to do in before it is measured again
-	Idle     time.Duration // that a cluster is watched while it does nothing
-	Clients  []int         // that throughput is measured with
-	Keys     []int         // that servers are filled with, ascending
-	Fills    int           // rounds of that
-	Watchers int           // on one key for their memory, and on other keys
-	FanOut   int           // watchers on one key that one write is for
-	Once     bool          // Go benchmarks have one iteration
+	Rounds     int           // turns of each subject
+	Duration   time.Duration // of one load
+	Turns      int           // that the sides of a comparison take within it
+	Quiet      time.Duration // that a server has next to nothing to do in before it is measured again
+	Idle       time.Duration // that a cluster is watched while it does nothing
+	Clients    []int         // that throughput is measured with
+	Keys       []int         // that servers are filled with, ascending
+	Fills      int           // rounds of that
+	Watchers   int           // on one key for their memory, and on other keys
+	FanOut     int           // watchers on one key that one write is for
+	Neighbours int           // clients that misbehave beside the measured client
+	Once       bool          // Go benchmarks have one iteration
 }
 
 // Full is what the page is made of, Quick is to try whether everything works.
@@ -37,11 +38,11 @@ var (
 	Full = Form{
 		Rounds: 6, Duration: time.Second, Turns: 2, Quiet: 500 * time.Millisecond, Idle: 5 * time.Second,
 		Clients: []int{1, 4, 16, 64, 256, 1024}, Keys: []int{1_000, 10_000, 100_000, 1_000_000},
-		Fills: 1, Watchers: 10_000, FanOut: 8_000,
+		Fills: 1, Watchers: 10_000, FanOut: 8_000, Neighbours: 40,
 	}
 	Quick = Form{
 		Rounds: 2, Duration: 500 * time.Millisecond, Turns: 2, Quiet: 500 * time.Millisecond, Idle: time.Second,
-		Clients: []int{1, 16, 64}, Keys: []int{1_000, 10_000}, Fills: 1, Watchers: 1000, FanOut: 800, Once: true,
+		Clients: []int{1, 16, 64}, Keys: []int{1_000, 10_000}, Fills: 1, Watchers: 1000, FanOut: 800, Neighbours: 40, Once: true,
 	}
 )
 
@@ -93,6 +94,8 @@ var measures = append([]measure{
 	{"three-put", requests("put", 3, busy)},
 	{"three-put-one", requests("put", 3, 1)},
 	{"everyday", everyday},
+	{"distance", distance},
+	{"neighbours", neighbours},
 	{"wear", wear},
 	{"clients-get", clients("get")},
 	{"clients-put", clients("put")},

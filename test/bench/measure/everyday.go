@@ -47,10 +47,8 @@ var everydayLoads = []everydayLoad{
 	{name: "ttl-put", run: repeated("PUT", "/key", smallForm+"&ttl=30")},
 	{name: "list", keys: 1000, form: smallForm, run: repeated("GET", "/dir?recursive=true&sorted=true&quorum=true", "")},
 	{name: "poll", run: polling(200)},
-	{name: "curl-poll", reconnect: true, run: polling(100)},
 	{name: "large-get", keys: 1, form: largeForm, run: repeated("GET", "/dir/0", "")},
 	{name: "large-put", snapshots: true, run: repeated("PUT", "/key", largeForm)},
-	{name: "queue", run: looping((*caller).enqueueAndDelete)},
 	{name: "paced-put", run: paced},
 }
 
@@ -67,7 +65,7 @@ func (l everydayLoad) take(b *Bench, ctx context.Context, name string) {
 	up, targets := setup{tls: l.tls}.startAll(b, ctx, name, owner)
 	callers := map[string]*caller{}
 	for subject, at := range targets {
-		callers[subject] = newCaller(ctx, owner, at.first, at.options.TLS, l.reconnect)
+		callers[subject] = newCaller(ctx, owner, at.first.Endpoint, at.options.TLS, l.reconnect)
 	}
 	for round := range b.Form.Rounds {
 		up.round(ctx, name, 0, round, func(t *turn) figures {
@@ -116,21 +114,13 @@ func together(clients int, run func(client int) error) error {
 // fewClients is how many clients repeat a request.
 const fewClients = 8
 
-// repeated has each client send one request again and again.
+// repeated has each client send one request again and again, at least once.
 func repeated(method, path, form string) func(*caller, time.Duration) error {
-	return looping(func(c *caller) error {
-		_, err := c.call(method, path, form)
-		return err
-	})
-}
-
-// looping has each client take a step again and again, at least once.
-func looping(step func(*caller) error) func(*caller, time.Duration) error {
 	return func(c *caller, d time.Duration) error {
 		end := time.Now().Add(d)
 		return together(fewClients, func(int) error {
 			for {
-				err := step(c)
+				_, err := c.call(method, path, form)
 				if err != nil || time.Now().After(end) {
 					return err
 				}
@@ -176,7 +166,7 @@ type caller struct {
 	answered atomic.Int64
 }
 
-func newCaller(ctx context.Context, o *owner, s *server.Server, secure *tls.Config, reconnect bool) *caller {
+func newCaller(ctx context.Context, o *owner, endpoint string, secure *tls.Config, reconnect bool) *caller {
 	transport := &http.Transport{
 		TLSClientConfig: secure, DisableKeepAlives: reconnect, DisableCompression: true, MaxIdleConnsPerHost: 1000,
 	}
@@ -185,11 +175,11 @@ func newCaller(ctx context.Context, o *owner, s *server.Server, secure *tls.Conf
 		transport.TLSClientConfig.CurvePreferences = []tls.CurveID{tls.X25519}
 	}
 	o.Cleanup(transport.CloseIdleConnections)
-	return &caller{ctx: ctx, client: &http.Client{Transport: transport, Timeout: patience}, keys: s.Endpoint + "/v2/keys"}
+	return &caller{ctx: ctx, client: &http.Client{Transport: transport, Timeout: patience}, keys: endpoint + "/v2/keys"}
 }
 
-// call sends a request that has to succeed, and reads the whole response.
-func (c *caller) call(method, path, form string) (http.Header, error) {
+// open sends a request that has to succeed. The caller closes the response's body.
+func (c *caller) open(method, path, form string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(c.ctx, method, c.keys+path, strings.NewReader(form))
 	if err != nil {
 		return nil, err
@@ -201,13 +191,31 @@ func (c *caller) call(method, path, form string) (http.Header, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusCreated {
+		resp.Body.Close()
 		return nil, fmt.Errorf("%s %s: %s", method, path, resp.Status)
 	}
+	return resp, nil
+}
+
+// call is open, and reads the whole response.
+func (c *caller) call(method, path, form string) (http.Header, error) {
+	resp, err := c.open(method, path, form)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
 	c.answered.Add(1)
 	_, err = io.Copy(io.Discard, resp.Body)
 	return resp.Header, err
+}
+
+// request returns a function that makes one call.
+func (c *caller) request(method, path, form string) func() error {
+	return func() error {
+		_, err := c.call(method, path, form)
+		return err
+	}
 }
 
 // fill writes numbered keys to /dir.
@@ -231,16 +239,6 @@ func (c *caller) overwrite(form string, writes int, interval time.Duration) erro
 		}
 	}
 	return nil
-}
-
-// enqueueAndDelete appends a key to a queue, and deletes that key. The key's name is its index.
-func (c *caller) enqueueAndDelete() error {
-	header, err := c.call("POST", "/queue", smallForm)
-	if err != nil {
-		return err
-	}
-	_, err = c.call("DELETE", fmt.Sprintf("/queue/%020s", header.Get("X-Etcd-Index")), "")
-	return err
 }
 
 // follow polls for so many events of /key, which has to be the only key that changes.

@@ -23,6 +23,7 @@ func (o *owner) Failed() bool                      { return false }
 func (o *owner) Cleanup(f func())                  { o.cleanups = append(o.cleanups, f) }
 func (o *owner) Fatal(args ...any)                 { panic(failure{fmt.Sprint(args...)}) }
 func (o *owner) Fatalf(format string, args ...any) { panic(failure{fmt.Sprintf(format, args...)}) }
+func (o *owner) Logf(format string, args ...any)   { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 func (o *owner) Skipf(format string, args ...any)  { o.Fatalf(format, args...) }
 
 // TempDir is a new directory, gone when the owner is closed.

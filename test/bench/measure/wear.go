@@ -32,7 +32,7 @@ func (t *turn) wear(form string, writes int) figures {
 	s := t.start()
 	t.settle(s)
 	device, process := deviceWrites(s.Dir), processWrites(s)
-	t.check(newCaller(t.ctx, t.owner, s, nil, false).overwrite(form, writes, 0))
+	t.check(newCaller(t.ctx, t.owner, s.Endpoint, nil, false).overwrite(form, writes, 0))
 	t.settle(s)
 	values := map[string]float64{"resident-bytes": float64(s.Memory("VmHWM"))}
 	for name, written := range map[string]float64{
@@ -46,7 +46,7 @@ func (t *turn) wear(form string, writes int) figures {
 	began := time.Now()
 	s = server.Launch(t, server.Options{Binary: t.subject.path, Args: t.subject.args, Dir: s.Dir})
 	t.ready(s)
-	_, err := newCaller(t.ctx, t.owner, s, nil, false).call("GET", "/key?quorum=true", "")
+	_, err := newCaller(t.ctx, t.owner, s.Endpoint, nil, false).call("GET", "/key?quorum=true", "")
 	t.check(err)
 	values["crash-us"] = float64(time.Since(began).Microseconds())
 	return figures{values: values}

@@ -61,10 +61,8 @@ var sections = map[string][]row{
 		{"v2 PUT with a TTL", "everyday", "ttl-put-cpu-us"},
 		{"v2 sorted quorum listing of 1,000 keys", "everyday", "list-cpu-us"},
 		{"v2 long poll, 200 loops", "everyday", "poll-cpu-us"},
-		{"v2 long poll on a new connection, 100 loops", "everyday", "curl-poll-cpu-us"},
 		{"v2 GET of 64 KiB", "everyday", "large-get-cpu-us"},
 		{"v2 PUT of 64 KiB", "everyday", "large-put-cpu-us"},
-		{"v2 queue: POST, then DELETE", "everyday", "queue-cpu-us"},
 		{"v2 PUT, one client, 100 a second", "everyday", "paced-put-cpu-us"},
 	},
 	"wear": {
@@ -82,6 +80,20 @@ var sections = map[string][]row{
 		{"v3 put at 10,000/s", "v3-rate", "put-p50-us"},
 		{"v2 PUT, one client", "put-one", "p50-us"},
 		{"v2 PUT, one client, three members", "three-put-one", "p50-us"},
+	},
+	"distance": {
+		{"v2 PUT at the leader, round trip of 30 ms", "distance", "put-30-p50-us"},
+		{"v2 quorum GET at the leader, round trip of 30 ms", "distance", "leader-30-p50-us"},
+		{"v2 quorum GET at a follower, round trip of 30 ms", "distance", "follower-30-p50-us"},
+		{"v3 get at a follower, round trip of 30 ms", "distance", "v3-follower-30-p50-us"},
+		{"v2 quorum GET at the leader, round trip of 100 ms", "distance", "leader-100-p50-us"},
+		{"v2 quorum GET at a follower, round trip of 100 ms", "distance", "follower-100-p50-us"},
+	},
+	"neighbours": {
+		{"v2 PUT beside clients that retry an old password each second", "neighbours", "password-put-p50-us"},
+		{"v3 login beside clients that retry an old password each second", "neighbours", "password-login-p50-us"},
+		{"v2 watch, PUT and event beside streams that are overloaded with values of 100 KB", "neighbours", "streams-event-p50-us"},
+		{"v2 PUT beside clients that read a large listing at 20 KB/s", "neighbours", "listings-put-p50-us"},
 	},
 	"keys": {
 		{"memory per v2 key, with {n} keys", "keys", "key-bytes"},
@@ -103,7 +115,7 @@ var sections = map[string][]row{
 
 func allRows() []row {
 	return slices.Concat(sections["v2"], sections["everyday"], sections["wear"], sections["v3"],
-		sections["latency"], sections["keys"], sections["waiting"])
+		sections["latency"], sections["distance"], sections["neighbours"], sections["keys"], sections["waiting"])
 }
 
 // rowOf returns the row of a figure. It has to exist.

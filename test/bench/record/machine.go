@@ -21,6 +21,9 @@ type Machine struct {
 
 // Same reports whether figures of both can stand in one table.
 func (m Machine) Same(o Machine) bool {
+	if max(m.Memory, o.Memory)-min(m.Memory, o.Memory) <= m.Memory/100 { // the total varies a little between boots
+		o.Memory = m.Memory
+	}
 	m.Load, o.Load = 0, 0
 	m.Kernel, o.Kernel = "", ""
 	return m == o

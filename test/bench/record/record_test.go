@@ -117,3 +117,11 @@ func TestSubjects(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 }
+
+// A run on another machine discards all stored figures. A reboot must not have that effect.
+func TestARebootLeavesTheSameMachine(t *testing.T) {
+	m := Machine{Memory: 16 << 30}
+	if !m.Same(Machine{Memory: m.Memory + 4096}) || m.Same(Machine{Memory: m.Memory / 2}) {
+		t.Error("machines are told apart by a page of memory, or not by half of it")
+	}
+}
