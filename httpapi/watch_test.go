@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -187,5 +188,43 @@ func TestASlowReaderOfAStreamLosesNothingUntilTheWindowPasses(t *testing.T) {
 	}
 	if events == 0 || events >= 3*kept {
 		t.Error(events, "events came, then the end")
+	}
+}
+
+// turnRecorder is a parked response whose turns the test gives.
+type turnRecorder struct {
+	*recorder
+	write func(http.ResponseWriter) bool
+	end   func()
+	room  int // the longest message that does not end the turn
+}
+
+func (w *turnRecorder) Waker() func()        { return func() {} }
+func (w *turnRecorder) Yields(size int) bool { return size > w.room }
+
+func (w *turnRecorder) Park(write func(http.ResponseWriter) bool, end func()) {
+	w.write, w.end = write, end
+}
+
+func (w *turnRecorder) ParkUnanswered(write func(http.ResponseWriter) bool, end func()) {
+	w.Park(write, end)
+}
+
+func TestALongMessageWaitsForItsTurn(t *testing.T) {
+	value := strings.Repeat("v", 1000)
+	for _, target := range []string{"/v2/keys/k?wait=true", "/v2/keys/k?wait=true&stream=true", "/v2/raw/k?wait=true"} {
+		g, w := newRig(t, Options{}), &turnRecorder{recorder: newRecorder(), room: len(value) / 2}
+		g.handler.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
+		w.write(w)
+		g.do("PUT", "/v2/keys/k", "value="+value)
+		if w.write(w) || w.Body.Len() > 0 {
+			t.Fatalf("%s does not yield", target)
+		}
+		w.room = 2 * len(value)
+		w.write(w)
+		w.end()
+		if n := strings.Count(w.Body.String(), value); n != 1 {
+			t.Errorf("%s sends the value %d times in its next turn", target, n)
+		}
 	}
 }
