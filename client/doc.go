@@ -26,7 +26,8 @@
 // # Locks
 //
 // Lock waits for a lock, and Elect for a leadership. Both give a fencing token, and a context that
-// ends before the key can expire.
+// ends before the key can expire. With the default TTL, a holder outlasts a hung minority of the
+// members, and an outage of four seconds.
 //
 // # Watching
 //

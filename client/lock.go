@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,10 @@ import (
 
 const (
 	defaultLockTTL = 10 * time.Second
+	// refreshesPerTTL leaves 47% of the TTL for an outage, between a refresh and the end of Context.
+	refreshesPerTTL = 5
+	// attemptsPerTTL is the rate at which a refresh or a release tries further members.
+	attemptsPerTTL = 20
 	// lockRetryPause is the pause after a failure that may pass.
 	lockRetryPause = 200 * time.Millisecond
 	// lingerTime is how long a canceled call still waits for the response to a write.
@@ -33,21 +38,14 @@ type Lock struct {
 	Index uint64
 
 	client *Client
-	claim  claim
 	ttl    time.Duration
-	expiry atomic.Pointer[time.Time]
+	key    atomic.Pointer[lockKey]
 
 	// kept ends when the refreshes stop. held ends with kept, or earlier if the expiry is near.
 	kept, held       context.Context
 	endKept, endHeld context.CancelCauseFunc
 	workers          sync.WaitGroup
 	unlock           func() error
-}
-
-// claim writes the key of a Lock. Only one goroutine at a time calls its methods.
-type claim interface {
-	refresh(context.Context) error
-	release(context.Context) error
 }
 
 // Context ends when the work under the lock has to stop. If refreshes fail, it ends with the cause
@@ -57,7 +55,12 @@ func (l *Lock) Context() context.Context { return l.held }
 
 // Expiry is the earliest time at which the key can expire, or the zero time once the key is lost.
 // Refreshes continue after Context has ended, so a holder that is cleaning up may gain time.
-func (l *Lock) Expiry() time.Time { return *l.expiry.Load() }
+func (l *Lock) Expiry() time.Time {
+	if context.Cause(l.kept) == ErrLockLost {
+		return time.Time{}
+	}
+	return l.key.Load().sent.Add(l.ttl)
+}
 
 // Unlock stops the refreshes and deletes the key. It must also be called after the lock was lost,
 // and may be called again. It returns ErrLockLost if the key was gone. After any other error, the
@@ -65,9 +68,9 @@ func (l *Lock) Expiry() time.Time { return *l.expiry.Load() }
 func (l *Lock) Unlock() error { return l.unlock() }
 
 // newLock begins to refresh a key, which was created by a request that was sent at the given time.
-func (c *Client) newLock(key *Node, claim claim, ttl time.Duration, sent time.Time) *Lock {
-	l := &Lock{Key: key.Key, Index: key.CreatedIndex, client: c, claim: claim, ttl: ttl}
-	l.expiry.Store(new(sent.Add(ttl)))
+func (c *Client) newLock(k lockKey, creation *Response, sent time.Time) *Lock {
+	l := &Lock{Key: creation.Node.Key, Index: creation.Node.CreatedIndex, client: c, ttl: k.ttl}
+	l.key.Store(k.after(creation, sent))
 	l.kept, l.endKept = context.WithCancelCause(context.Background())
 	l.held, l.endHeld = context.WithCancelCause(l.kept)
 	l.unlock = sync.OnceValue(l.release)
@@ -75,34 +78,28 @@ func (c *Client) newLock(key *Node, claim claim, ttl time.Duration, sent time.Ti
 	return l
 }
 
-// keep refreshes the key four times in each TTL. After an attempt has timed out, that leaves time
-// to try another member before Context ends.
+// keep refreshes the key of a holder, a leader or a waiter, until a server refuses or kept ends.
 func (l *Lock) keep() {
-	for sent := range wait.Ticks(l.kept, l.ttl/4) {
-		endpoint := l.client.Endpoints()[0]
-		attempt, cancel := context.WithTimeout(l.kept, l.ttl/3)
-		err := l.claim.refresh(attempt)
+	for wait.Sleep(l.kept, l.ttl/refreshesPerTTL-time.Since(l.key.Load().sent)) {
+		ctx, cancel := context.WithTimeout(l.kept, l.ttl)
+		refreshed, err := stagger(ctx, l.client, math.MaxInt, l.ttl/attemptsPerTTL, l.key.Load().refresh)
 		cancel()
 		switch {
 		case err == nil:
-			l.expiry.Store(new(sent.Add(l.ttl)))
-		case isFinalRefusal(err), time.Until(l.Expiry()) <= 0:
-			l.expiry.Store(&time.Time{})
+			l.key.Store(refreshed)
+		case isFinalRefusal(err):
 			l.endKept(ErrLockLost)
-			return
-		case errors.Is(err, context.DeadlineExceeded): // Config.Timeout may be longer than an attempt
-			l.client.failed(endpoint)
 		}
 	}
 }
 
 // acquire returns the lock when awaitTurn has succeeded. After a failure, it deletes the key.
-func (l *Lock) acquire(ctx context.Context, awaitTurn func(context.Context) error) (*Lock, error) {
+func (l *Lock) acquire(ctx context.Context, awaitTurn func(context.Context, *Lock) error) (*Lock, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stop := context.AfterFunc(l.kept, func() { cancel(ErrLockLost) })
 	defer stop()
-	err := awaitTurn(ctx)
+	err := awaitTurn(ctx, l)
 	// If the turn comes just after an outage, work that began before a refresh would be stopped at once.
 	for err == nil && time.Until(l.Expiry()) < l.ttl/2 {
 		err = pauseAfter(ctx, nil)
@@ -115,14 +112,18 @@ func (l *Lock) acquire(ctx context.Context, awaitTurn func(context.Context) erro
 	return l, nil
 }
 
-// watchExpiry ends Context in time, however long a refresh hangs.
+// watchExpiry ends Context in time, and the refreshes at the expiry, however long a refresh hangs.
 func (l *Lock) watchExpiry() {
-	for l.held.Err() == nil {
-		safe := time.Until(l.Expiry().Add(-l.ttl / 3))
-		if safe <= 0 {
-			l.endHeld(ErrLockLost)
-		}
-		wait.Sleep(l.held, safe)
+	l.awaitTimeLeft(l.ttl / 3)
+	l.endHeld(cmp.Or(context.Cause(l.kept), ErrLockLost))
+	l.awaitTimeLeft(0)
+	l.endKept(ErrLockLost)
+}
+
+// awaitTimeLeft waits until the key has only so much time left, or the refreshes have ended.
+func (l *Lock) awaitTimeLeft(left time.Duration) {
+	for l.kept.Err() == nil && time.Until(l.Expiry()) > left {
+		wait.Sleep(l.kept, time.Until(l.Expiry().Add(-left)))
 	}
 }
 
@@ -131,11 +132,22 @@ func (l *Lock) release() error {
 	l.workers.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), l.ttl)
 	defer cancel()
-	err := l.claim.release(ctx)
-	if IsCode(err, CodeKeyNotFound) || IsCode(err, CodeTestFailed) {
+	key := l.key.Load()
+	var attempts atomic.Int32
+	remove := func(ctx context.Context, c *Client) (*Response, error) {
+		attempts.Add(1)
+		return key.remove(ctx, c)
+	}
+	_, err := stagger(ctx, l.client, l.client.oneRound(), l.ttl/attemptsPerTTL, remove)
+	if err != nil && !IsCode(err, CodeKeyNotFound) && !IsCode(err, CodeTestFailed) {
+		return err
+	}
+	key.removeQueue(ctx, l.client)
+	removedByAnotherAttempt := attempts.Load() > 1 && time.Until(l.Expiry()) > 0
+	if err != nil && !removedByAnotherAttempt {
 		return ErrLockLost
 	}
-	return err
+	return nil
 }
 
 // lockTTL applies the default, and the shortest TTL that a server has.
@@ -158,7 +170,11 @@ func lingering(ctx context.Context) (context.Context, context.CancelFunc) {
 
 // awaitRemoval waits until a watched key is removed. It may return early.
 func (c *Client) awaitRemoval(ctx context.Context, key string, o WatchOptions) error {
-	w := c.Watch(key, o)
+	// The lock may be free while the watch is at a hung member, so the watch probes its member early.
+	impatient := c.startingAt(0)
+	impatient.cfg.Timeout = min(c.cfg.Timeout, time.Second)
+	defer func() { c.answered(impatient.Endpoints()[0]) }()
+	w := impatient.Watch(key, o)
 	for {
 		event, err := w.Next(ctx)
 		if err != nil {
@@ -180,7 +196,9 @@ func pauseAfter(ctx context.Context, err error) error {
 	return context.Cause(ctx)
 }
 
+// isFinalRefusal reports whether a retry would be refused too. A reverse proxy may limit the rate of requests.
 func isFinalRefusal(err error) bool {
 	refused, ok := errors.AsType[*Error](err)
-	return ok && refused.Status < http.StatusInternalServerError && refused.Code != CodeCleared
+	return ok && refused.Status < http.StatusInternalServerError &&
+		refused.Status != http.StatusTooManyRequests && refused.Code != CodeCleared
 }

@@ -1,8 +1,9 @@
 package client
 
 import (
-	"cmp"
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -24,72 +25,110 @@ type LockOptions struct {
 //
 // The lock is a queue of keys in the directory /_locks/NAME, which `pando lock` and python-etcd's
 // Lock use too. The caller needs the right to read and write that directory and its keys.
+//
+// Lock fails if no endpoint lets the caller join the queue. Once in the queue, the caller waits through
+// any outage, and joins again at the end if its place has expired.
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
-	p := &place{client: c, dir: path.Join(locksDir, name), ttl: lockTTL(o.TTL), holders: max(o.Holders, 1)}
-	l, err := p.take(ctx)
+	host, _ := os.Hostname() // only for people who look at the queue
+	w := waiter{
+		client: c, dir: path.Join(locksDir, name), ttl: lockTTL(o.TTL), holders: max(o.Holders, 1),
+		value: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()),
+	}
+	l, err := w.take(ctx)
 	if IsCode(err, CodeUnauthorized) {
-		return nil, fmt.Errorf("%w: the lock needs the right to read and write %s*", err, p.dir)
+		return nil, fmt.Errorf("%w: the lock needs the right to read and write %s*", err, w.dir)
 	}
 	return l, err
 }
 
-// place is a key in the queue for a lock. The oldest keys hold the lock.
-type place struct {
-	client   *Client
-	dir, key string
-	ttl      time.Duration
-	holders  int
+// waiter is one call of Lock.
+type waiter struct {
+	client  *Client
+	dir     string
+	value   string // that only this waiter's keys have
+	ttl     time.Duration
+	holders int
 }
 
-func (p *place) take(ctx context.Context) (*Lock, error) {
-	host, _ := os.Hostname() // only for people who look at the queue
+func (w waiter) take(ctx context.Context) (*Lock, error) {
+	joined := false
+	for attempt := 1; ; attempt++ {
+		l, err := w.join(ctx)
+		if err == nil {
+			joined = true
+			l, err = l.acquire(ctx, w.awaitTurn)
+		}
+		triedAll := errors.As(err, new(*UnavailableError)) || attempt >= w.client.oneRound()
+		if err == nil || (triedAll && !joined) {
+			return l, err
+		}
+		if err := pauseAfter(ctx, err); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// join adds a key to the end of the queue.
+func (w waiter) join(ctx context.Context) (*Lock, error) {
 	writing, cancel := lingering(ctx)
 	defer cancel()
 	sent := time.Now()
-	r, err := p.client.CreateInOrder(writing, p.dir, fmt.Sprintf("%s-%d", host, os.Getpid()), p.ttl)
+	r, err := w.client.CreateInOrder(writing, w.dir, w.value, w.ttl)
 	if err != nil {
 		return nil, err
 	}
-	p.key = r.Node.Key
-	return p.client.newLock(r.Node, p, p.ttl, sent).acquire(ctx, p.awaitTurn)
+	return w.client.newLock(lockKey{name: r.Node.Key, value: w.value, ttl: w.ttl, queued: true}, r, sent), nil
 }
 
-func (p *place) refresh(ctx context.Context) error {
-	_, err := p.client.Set(ctx, p.key, "", SetOptions{TTL: p.ttl, Refresh: true, Exist: Present})
-	return err
-}
-
-func (p *place) release(ctx context.Context) error {
-	_, err := p.client.Delete(ctx, p.key, DeleteOptions{})
-	return err
-}
-
-// awaitTurn returns when few enough keys are in front.
-func (p *place) awaitTurn(ctx context.Context) error {
+// awaitTurn returns when few enough keys are in front. The keys count in the order of their names,
+// because python-etcd gives its key new indexes with each renewal.
+func (w waiter) awaitTurn(ctx context.Context, l *Lock) error {
 	for {
-		r, err := p.client.Get(ctx, p.dir, GetOptions{Sorted: true, Quorum: true})
+		r, err := w.readQueue(ctx, l.Key)
+		if IsCode(err, CodeKeyNotFound) {
+			return ErrLockLost
+		}
 		if err != nil {
 			if err := pauseAfter(ctx, err); err != nil {
 				return err
 			}
 			continue
 		}
-		// A directory is the queue of another lock, such as backup/db within backup.
-		queue := slices.DeleteFunc(r.Node.Nodes, func(n *Node) bool { return n.Dir })
-		slices.SortFunc(queue, func(a, b *Node) int { return cmp.Compare(a.CreatedIndex, b.CreatedIndex) })
-		at := slices.IndexFunc(queue, func(n *Node) bool { return n.Key == p.key })
+		queue := r.Node.Nodes
+		at := slices.IndexFunc(queue, func(n *Node) bool { return n.Value == w.value })
 		switch {
 		case at < 0:
 			return ErrLockLost
-		case at < p.holders:
+		case at < w.holders:
 			return nil
-		case p.holders == 1: // each client watches only the key in front, so that none is woken in vain
-			err = p.client.awaitRemoval(ctx, queue[at-1].Key, WatchOptions{After: r.Index})
+		case w.holders == 1: // each client watches only the key in front, so that none is woken in vain
+			err = w.client.awaitRemoval(ctx, queue[at-1].Key, WatchOptions{After: r.Index})
 		default:
-			err = p.client.awaitRemoval(ctx, p.dir, WatchOptions{After: r.Index, Recursive: true})
+			err = w.client.awaitRemoval(ctx, w.dir, WatchOptions{After: r.Index, Recursive: true})
 		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+// readQueue lists the queue. It deletes the waiter's other keys, which a join leaves behind if its
+// response is lost.
+func (w waiter) readQueue(ctx context.Context, own string) (*Response, error) {
+	r, err := w.client.Get(ctx, w.dir, GetOptions{Sorted: true, Quorum: true})
+	if err != nil {
+		return nil, err
+	}
+	var queue Nodes
+	for _, n := range r.Node.Nodes {
+		switch {
+		case n.Dir: // the queue of another lock, such as backup/db within backup
+		case n.Value == w.value && n.Key != own:
+			_, _ = w.client.Delete(ctx, n.Key, DeleteOptions{PrevValue: w.value}) // otherwise the key expires
+		default:
+			queue = append(queue, n)
+		}
+	}
+	r.Node.Nodes = queue
+	return r, nil
 }

@@ -96,7 +96,7 @@ func (c leaseLoss) run(t *testing.T, timer *timing.Timer) error {
 		return wrong
 	}
 	// The loss shows at the first refresh. A trap then has a tenth of the TTL before SIGKILL.
-	if strings.HasPrefix(c.script, "trap") && status == 128+int(syscall.SIGKILL) && took >= ttl/4+ttl/10 {
+	if strings.HasPrefix(c.script, "trap") && status == 128+int(syscall.SIGKILL) && took >= ttl/5+ttl/10 {
 		return wrong
 	}
 	t.Fatalf("after %v with a TTL of %v: %v", took, ttl, wrong)
@@ -143,7 +143,7 @@ func TestSignalBeforeTheAnswer(t *testing.T) {
 	need.Long(t)
 	const lingers = 2 * time.Second // how long a command waits for that answer
 	for name, c := range map[string]interruption{
-		"lock":    {"lock a", "/_locks/a", 1},
+		"lock":    {"lock a", "/_locks", 1},
 		"elect":   {"elect /office/a me", "/office", 1},
 		"refresh": {"elect /office/a me", "/office", 2},
 	} {
