@@ -36,7 +36,7 @@ func elect(f *flags) action {
 		if len(words) == 2 {
 			return s.hold(ctx, l, output.Object{"leader": words[1]}, words[1])
 		}
-		return s.runHolding(ctx, l, time.Duration(ttl), words[2:], nil)
+		return s.runHolding(ctx, l, time.Duration(ttl), words[2:])
 	}
 }
 

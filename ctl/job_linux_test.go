@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -50,8 +51,7 @@ type lockedJob struct {
 }
 
 func startJob(t *testing.T, where setting, endpoint, command, script string, change ...func(*exec.Cmd)) *lockedJob {
-	// env undoes what a test that runs under nohup inherits.
-	args := []string{"--default-signal", server.Build(t), "--no-sync", "--endpoints", endpoint}
+	args := []string{server.Build(t), "--no-sync", "--endpoints", endpoint}
 	args = append(args, strings.Fields(command)...)
 	cmd := exec.CommandContext(t.Context(), "env", append(args, "--", "sh", "-c", script)...)
 	cmd.Dir, cmd.SysProcAttr = t.TempDir(), &syscall.SysProcAttr{Setsid: true}
@@ -239,8 +239,13 @@ func TestLockedJob(t *testing.T) {
 	t.Run("Ctrl-C arrives once", func(t *testing.T) {
 		need.Test(t, need.Program("pgrep"))
 		j := startJob(t, inPipeline, s.Endpoint, lock(t), `until pgrep -xP $PPID cat >/dev/null; do kill -0 $PPID || exit; done
-			trap 'trap - INT; echo yes >cleaning; wait; exit 0' INT
-			env --default-signal setsid `+worker+` & wait`)
+			trap : INT
+			setsid `+worker+` | {
+				trap 'trap - INT; echo yes >cleaning; read end; exit 0' INT
+				echo yes >ready
+				while kill -0 $PPID; do sleep 0.05; done
+			}`)
+		j.mustAwait("ready")
 		j.mustAwait("worker")
 		must.Succeed(t, j.cmd.Process.Signal(syscall.SIGSTOP))
 		must.Return(t)(j.keyboard.WriteString("\x03"))
@@ -256,7 +261,9 @@ func TestLockedJob(t *testing.T) {
 		}
 	})
 	t.Run("nohup", func(t *testing.T) {
-		j := startJob(t, underCron, s.Endpoint, lock(t), "kill -HUP 0", func(cmd *exec.Cmd) { cmd.Args[1] = "nohup" })
+		j := startJob(t, underCron, s.Endpoint, lock(t), "kill -HUP 0", func(cmd *exec.Cmd) {
+			cmd.Args = slices.Insert(cmd.Args, 1, "nohup")
+		})
 		must.Succeed(t, j.ends("exit status 0"))
 	})
 	t.Run("a normal end leaves a daemon alone", func(t *testing.T) {

@@ -42,17 +42,17 @@ func (s *session) hold(ctx context.Context, l *client.Lock, result output.Object
 }
 
 // runHolding runs a job. When the lock is in danger, the job is asked to stop, and is killed before
-// anybody else can have the lock. A signal for this process is passed on.
-func (s *session) runHolding(ctx context.Context, l *client.Lock, ttl time.Duration, words, env []string) error {
-	j, err := job.Start(words, env)
+// anybody else can have the lock.
+func (s *session) runHolding(ctx context.Context, l *client.Lock, ttl time.Duration, words []string) error {
+	j, err := job.Start(ctx, exec.Command(words[0], words[1:]...), fmt.Sprint("PANDO_LOCK_INDEX=", l.Index))
 	if err != nil {
 		return &failure{status: statusCannotRun, text: errorText(err)}
 	}
 	running, ended := context.WithCancel(context.Background())
 	var guards sync.WaitGroup
 	guards.Go(func() {
-		if wait.For(running, ctx.Done()) {
-			j.Signal(signalOf(ctx))
+		if wait.For(running, ctx.Done()) && errors.Is(context.Cause(ctx), errTotalTimeout) {
+			j.Signal(syscall.SIGTERM)
 		}
 	})
 	guards.Go(func() {
@@ -88,14 +88,6 @@ func awaitExpiry(ctx context.Context, l *client.Lock, margin time.Duration) bool
 	return false
 }
 
-// signalOf is the signal that ended a context.
-func signalOf(ctx context.Context) syscall.Signal {
-	if by, ok := errors.AsType[*interrupt](context.Cause(ctx)); ok {
-		return by.signal
-	}
-	return syscall.SIGTERM
-}
-
 // exitOf turns what a held command came to into the exit status of this process, which is the command's.
 func exitOf(err error) error {
 	var exit *exec.ExitError
@@ -105,9 +97,5 @@ func exitOf(err error) error {
 	case !errors.As(err, &exit):
 		return err
 	}
-	status := exit.ExitCode()
-	if by, ok := exit.Sys().(syscall.WaitStatus); ok && by.Signaled() {
-		status = statusSignal + int(by.Signal())
-	}
-	return &failure{status: status}
+	return &failure{status: job.Status(exit)}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"pando/client"
@@ -52,8 +51,7 @@ func lock(f *flags) action {
 		if len(words) == 1 {
 			return s.hold(ctx, l, withKey(l.Key, output.Object{"index": l.Index}), l.Key)
 		}
-		env := []string{"PANDO_LOCK_INDEX=" + strconv.FormatUint(l.Index, 10)}
-		return s.runHolding(ctx, l, time.Duration(ttl), words[1:], env)
+		return s.runHolding(ctx, l, time.Duration(ttl), words[1:])
 	}
 }
 

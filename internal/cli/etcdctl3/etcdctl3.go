@@ -54,6 +54,10 @@ func Main() int {
 		}
 		return cobrautl.ExitError
 	}
+	if needsSupervisor(os.Args[1:]) {
+		return supervise()
+	}
+	os.Unsetenv(supervised) // the command may take another lock
 	// The client warns of each ETCDCTL_ variable that stands for none of its flags. This one cannot be
 	// removed from the environment: `lock` and `watch` may run a script that calls etcdctl again.
 	pflag.String("api", "3", "the version of the API, from ETCDCTL_API")

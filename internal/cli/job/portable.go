@@ -13,6 +13,9 @@ import (
 // adoptOrphans does nothing here. So a process escapes if its parent ends before a scan has seen it.
 func adoptOrphans() error { return nil }
 
+// hasVariable cannot read the environment of another process here.
+func hasVariable(int, string) bool { return false }
+
 // scanTimes receives when the job should look for new processes.
 func scanTimes() <-chan time.Time { return time.Tick(time.Second / 2) }
 
@@ -27,7 +30,7 @@ func listProcesses() ([]process, error) {
 		var state string
 		_, err := fmt.Sscan(line, &p.pid, &p.parent, &p.group, &state)
 		if err == nil && state[0] != 'Z' && p.pid != ps.Process.Pid {
-			p.started = strings.Join(strings.Fields(line)[4:], " ")
+			p.identity = identityOf(p.pid, strings.Fields(line)[4:])
 			all = append(all, p)
 		}
 	}

@@ -3,10 +3,11 @@
 package job
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
-	"strconv"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
@@ -14,6 +15,12 @@ import (
 
 // adoptOrphans makes the caller the parent of each descendant whose own parent ends.
 func adoptOrphans() error { return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
+
+// hasVariable reports whether a process was started with a variable.
+func hasVariable(pid int, variable string) bool {
+	all, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid)) // this fails for another user's process
+	return bytes.Contains(all, []byte(variable))
+}
 
 // scanTimes receives when an adopted process may have to be reaped.
 func scanTimes() <-chan os.Signal {
@@ -32,8 +39,7 @@ func listProcesses() ([]process, error) {
 	var all []process
 	for _, p := range procs {
 		if stat, err := p.Stat(); err == nil { // otherwise the process has ended
-			started := strconv.FormatUint(stat.Starttime, 10)
-			all = append(all, process{identity{p.PID, started}, stat.PPID, stat.PGRP})
+			all = append(all, process{identityOf(p.PID, stat.Starttime), p.PID, stat.PPID, stat.PGRP})
 		}
 	}
 	return all, err

@@ -2,20 +2,20 @@ package job
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"syscall"
 )
 
-// identity tells a process from a later process with the same ID.
-type identity struct {
-	pid     int
-	started string
-}
+// identity tells a process from a later process with the same ID. It is the ID with the time of the start.
+type identity string
+
+func identityOf(pid int, started any) identity { return identity(fmt.Sprint(pid, " ", started)) }
 
 // process is a row of the system's process table.
 type process struct {
 	identity
-	parent, group int
+	pid, parent, group int
 }
 
 // tree finds the processes of a job.
@@ -25,6 +25,8 @@ type tree struct {
 	older map[identity]bool
 	// known processes were found by the last scan, and stay in the job if they lose their parent.
 	known map[identity]bool
+	// mark is a variable by which a watchdog finds the orphans that no scan has seen.
+	mark string
 }
 
 // newTree is called before the job starts. After an error, the tree may miss processes.
@@ -49,7 +51,7 @@ func (t *tree) scan(witness int) []process {
 	for _, p := range all {
 		switch {
 		case t.older[p.identity], p.pid == witness:
-		case p.pid == t.command:
+		case p.pid == t.command, t.mark != "" && hasVariable(p.pid, t.mark):
 			found = append(found, p)
 		case p.parent == self:
 			// A reaped process counts once more, because the list may lack its last child.
