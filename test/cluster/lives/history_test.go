@@ -106,6 +106,7 @@ func (o *observers) work() {
 		return
 	}
 	o.working = true
+	o.Contend(2)
 	for _, a := range apis {
 		o.Work(clients.Load{
 			API: a, Clients: 1, Mix: clients.Mix{Get: 2, Put: 1, CAS: 1}, TTLs: a == v2,

@@ -63,7 +63,7 @@ func newRig(t *testing.T, c *cluster.Cluster, number int, members []*cluster.Mem
 }
 
 // workV2 starts the load, and a watcher for each member that continues at another when it falls
-// silent. Where no etcd is among the members it adds TTLs, ballast, and watchers that stay with one
+// silent. Where no etcd is among the members it adds TTLs, locks, ballast, and watchers that stay with one
 // member, for which etcd's history is too short. Members of this release also get transactions.
 func (r *rig) workV2(members []*cluster.Member) {
 	pando := !slices.ContainsFunc(members, func(m *cluster.Member) bool { return m.Kind() != cluster.Pando })
@@ -81,6 +81,9 @@ func (r *rig) workV2(members []*cluster.Member) {
 		mix.Txn = 3
 	}
 	r.Work(clients.Load{Clients: writers, Mix: mix, TTLs: pando, Timeout: 2 * et, Pause: 20 * time.Millisecond})
+	if pando {
+		r.Contend(2)
+	}
 }
 
 func observed(members []*cluster.Member) (all []*clients.Member) {
@@ -169,7 +172,7 @@ func (r *rig) judge() {
 		}
 	}
 	r.end()
-	r.remove(ballastDir, r.dir+"/ttl") // these keys would show each member's own idea of the time
+	r.remove(ballastDir, clients.LocksDir, r.dir+"/ttl") // these keys would show each member's own idea of the time
 }
 
 // end ends whatever still runs, and checks the history. So a test that has failed for another reason

@@ -36,6 +36,7 @@ func (c *cluster) observe(seed uint64) (judge func()) {
 		})
 		c.observers.Watch(clients.Watch{API: a, Stream: seed%2 == 0, Silence: 3 * c.election, Restarts: true})
 	}
+	c.observers.Contend(2)
 	return func() {
 		c.observers.Close()
 		c.t.Log(c.observers.History)

@@ -49,6 +49,7 @@ func runLives(t *testing.T, from, to uint64, tight bool) {
 				for range 3 {
 					life{c, r}.round()
 				}
+				c.hangAWhile(c.members[:(len(c.members)-1)/2]...)
 			})
 		})
 	}

@@ -20,6 +20,7 @@ const (
 	GaplessWatch
 	WholeTTL
 	Identity
+	OneHolder
 )
 
 // A rule looks for violations of one guarantee, and reports each.
@@ -41,6 +42,7 @@ var guarantees = [...]struct {
 	GaplessWatch:  {"a watch is in order and without gaps", []rule{eventsAreInOrder, noEventIsMissing}},
 	WholeTTL:      {"a key lives for its TTL, by the clocks' time", []rule{keysLive, keysExpire, expirationsAgree}},
 	Identity:      {"a cluster's term and index never begin anew", []rule{idIsOwn, countersAdvance}},
+	OneHolder:     {"a lock has one holder, who keeps it while a quorum serves", []rule{holdersTakeTurns, holdersKeepLocks}},
 }
 
 func (g Guarantee) String() string {
@@ -70,7 +72,7 @@ func (h *History) Check() error {
 	defer h.mu.Unlock()
 	byAPI := []*evidence{h.evidence(V2), h.evidence(V3)}
 	var broken []error
-	for g := Durable; g <= Identity; g++ {
+	for g := Durable; g <= OneHolder; g++ {
 		v := &Violation{Guarantee: g}
 		report := func(format string, args ...any) {
 			v.Findings = append(v.Findings, fmt.Sprintf(format, args...))

@@ -23,4 +23,5 @@
 //	events.go    guarantee 7: watches
 //	expiry.go    guarantee 8: TTLs and the cluster's time
 //	identity.go  guarantee 9: the cluster's ID, term and index
+//	locks.go     guarantee 10: the holders of locks
 package history

@@ -27,6 +27,8 @@ type History struct {
 	processes []*Process // in the order in which they started
 	protected [2][]span  // by API
 	clocks    []agreement
+	tenures   []Tenure
+	served    []span
 
 	writes    int           // acknowledged
 	txns      int           // acknowledged, and beginning with a write
@@ -241,7 +243,7 @@ func (h *History) String() string {
 		events += len(w.events)
 	}
 	return fmt.Sprintf("%d operations: %d writes and %d transactions acknowledged, %d refused, %d unknown, %d never sent, "+
-		"%d plain reads of %d processes; %d events of %d watchers; longest time without a write %v",
+		"%d plain reads of %d processes; %d events of %d watchers; %d holders of locks; longest time without a write %v",
 		len(h.ops), h.writes, h.txns, outcomes[Refused], outcomes[Unknown], outcomes[Never],
-		peeks, len(h.processes), events, len(h.watches), h.gap.Round(time.Millisecond))
+		peeks, len(h.processes), events, len(h.watches), len(h.tenures), h.gap.Round(time.Millisecond))
 }

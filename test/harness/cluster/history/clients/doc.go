@@ -21,4 +21,5 @@
 //	txn.go      their v2 transactions
 //	v3.go       their requests in the v3 API
 //	watch.go    the watchers
+//	locks.go    the rivals for locks, who use package client with its retries
 package clients
