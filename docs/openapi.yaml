@@ -574,9 +574,9 @@ components:
       properties:
         method: {type: string, enum: [GET, PUT, POST, DELETE]}
         key: {type: string}
-        key64: {type: string, format: byte}
+        key64: {type: string, description: The key in base64.}
         value: {type: string}
-        value64: {type: string, format: byte}
+        value64: {type: string, description: The value in base64.}
         dir: {type: boolean}
         ttl: {type: integer, format: int64}
         refresh: {type: boolean}
