@@ -48,7 +48,7 @@ APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/% .
 LONG_FILES = $(filter-out $(APART),$(shell grep -l '^//go:build long' $(GO_FILES)))
 SOME_LONG  = $(shell grep -l -E '^\sneed\.Long\b' $(GO_FILES))
 LONG_TESTS = $(shell { cat $(LONG_FILES); grep -h -B1 -E '^\sneed\.Long\b' $(SOME_LONG); } | \
-	grep -o -E '^func (Test|Fuzz|Example)\w*' | cut -c6- | paste -s -d '|')
+	grep -o -E '^func (Test|Fuzz|Example)\w*' | cut -c6- | paste -s -d '|' -)
 
 # `go test` that says SKIP for what did not run. The timeout only ends a test that hangs.
 TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,40m)

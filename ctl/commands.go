@@ -42,7 +42,7 @@ func keyCommands() []*command {
 		{name: "set", words: "KEY [VALUE]", about: "write a value; without one, what is on standard input", define: set, v3: true,
 			example: "pando set /config/name web\npando set /config/file < app.conf\npando set --swap-with-value web /config/name db"},
 		{name: "mk", words: "KEY [VALUE]", about: "write a value if there is none", define: mk, v3: true,
-			example: "pando mk --ttl 30 /lock \"$HOSTNAME\" && echo \"it is mine\"\npando mk --in-order /queue job1"},
+			example: "pando mk --ttl 30 /lock \"$(uname -n)\" && echo \"it is mine\"\npando mk --in-order /queue job1"},
 		{name: "update", words: "KEY [VALUE]", about: "write a value if there is one", define: update, v3: true},
 		{name: "rm", words: "KEY", about: "remove a key, or a directory with --dir or --recursive", define: rm, v3: true,
 			example: "pando rm /config/name\npando rm --recursive /config"},
@@ -90,7 +90,7 @@ func treeCommands() []*command {
 			example: "pando lock backup -- ./backup.sh\npando lock --timeout 5 backup -- ./backup.sh    # exit 124: somebody else has it\n" +
 				"pando ls /_locks/backup                         # the holder, and those who wait"},
 		{name: "elect", words: "KEY VALUE [-- COMMAND ...]", about: "lead while a command runs, or until Ctrl-C", define: elect, rest: 2, long: true,
-			example: "pando elect /service/leader \"$HOSTNAME\" -- ./serve\npando elect --listen /service/leader"},
+			example: "pando elect /service/leader \"$(uname -n)\" -- ./serve\npando elect --listen /service/leader"},
 		{name: "mirror", words: "SOURCE DESTINATION", about: "keep a directory of another cluster the same", define: mirror, v3: true, long: true, endless: true,
 			example: "pando mirror --prune http://10.0.0.1:2379/config http://10.1.0.1:2379/config"},
 		{name: "share", words: "[DIR]", about: "let a directory belong to both APIs; without one, show who uses which", define: shareDir, long: true,

@@ -21,8 +21,12 @@ import (
 // completions are what shells load. Each asks the program itself for the words that may come next.
 var completions = map[string]string{
 	"bash": `_NAME() {
-	mapfile -t COMPREPLY < <(NAME complete --bash -- "${COMP_LINE:0:COMP_POINT}" "$2" 2>/dev/null)
-	[[ ${COMPREPLY[0]} == */ ]] && compopt -o nospace
+	local word
+	COMPREPLY=()
+	while IFS= read -r word; do
+		COMPREPLY+=("$word")
+	done < <(NAME complete --bash -- "${COMP_LINE:0:COMP_POINT}" "$2" 2>/dev/null)
+	[[ ${COMPREPLY[0]} == */ ]] && compopt -o nospace 2>/dev/null # bash 3.2 lacks compopt
 }
 complete -o default -F _NAME NAME
 `,

@@ -123,7 +123,7 @@ func (c watchedConn) Write(b []byte) (int, error) {
 }
 
 var errUnknownCA = errors.New("the store's certificate is from a CA that this machine does not " +
-	"trust: set SSL_CERT_FILE to a file with that CA's certificate")
+	"trust: set SSL_CERT_FILE to a file with that CA's certificate, or on macOS trust the CA in the keychain")
 
 // explain leaves out the text of an answer, in which a store may repeat the request's credentials.
 func (s *s3) explain(err error) error {

@@ -36,7 +36,7 @@ type Made struct {
 // OpenSSL runs openssl in a directory. Without that program it skips the test.
 func OpenSSL(t testing.TB, dir string, args ...string) {
 	t.Helper()
-	need.Test(t, need.Program("openssl"))
+	need.Test(t, need.OpenSSL())
 	cmd := exec.Command("openssl", args...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -14,7 +14,7 @@ import (
 
 // TestCertificates runs the commands by which docs/reference/tls.md makes certificates, and looks at what comes out.
 func TestCertificates(t *testing.T) {
-	need.Test(t, need.Program("openssl"))
+	need.Test(t, need.OpenSSL())
 	dir := t.TempDir()
 	cmd := exec.Command("bash", "-c", manual.Block(t, "make-certificates"))
 	cmd.Dir = dir

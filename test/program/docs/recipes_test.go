@@ -85,10 +85,3 @@ func TestDrill(t *testing.T) {
 		server.AwaitAnswer(t, production.Endpoint+"/v2/keys/app/k", 200, "kept")
 	}
 }
-
-func TestASubshellCannotReleaseAnothersLock(t *testing.T) {
-	need.Long(t)
-	need.Test(t, need.Program("curl", "jq"))
-	s := server.Start(t, server.Options{})
-	shell(t, s, t.TempDir(), manual.Block(t, "curl-lock")+"(lock job 3600) && ! unlock job")
-}

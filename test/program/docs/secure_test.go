@@ -18,7 +18,7 @@ import (
 // TestSecureCluster follows the first sections of docs/clustering.md, on three machines that differ
 // in their names and addresses.
 func TestSecureCluster(t *testing.T) {
-	need.Test(t, need.Program("openssl"))
+	need.Test(t, need.OpenSSL())
 	bin, work := t.TempDir(), t.TempDir()
 	for _, name := range []string{"pando", "etcdctl"} {
 		if err := os.Symlink(server.Build(t), filepath.Join(bin, name)); err != nil {
