@@ -16,7 +16,7 @@ import (
 func awaitStatus(t *testing.T, endpoints string, patterns ...string) {
 	t.Helper()
 	server.Eventually(t, "the status is as expected", func() error {
-		out, status := server.TryPando(t, "status", "--endpoints", endpoints)
+		out, status := server.TryPando(t, "status", "--timeout", "2s", "--endpoints", endpoints)
 		for _, pattern := range patterns {
 			if !regexp.MustCompile(pattern).MatchString(out) {
 				return fmt.Errorf("%q is missing:\n%s", pattern, out)
@@ -35,7 +35,8 @@ func TestStatusNeedsNoLogin(t *testing.T) {
 	s := server.Start(t, server.Options{Args: []string{"--backup-dir", t.TempDir()}})
 	server.Pando(t, "--endpoints", s.Endpoint, "user", "add", "root:secret")
 	server.Pando(t, "--endpoints", s.Endpoint, "auth", "enable")
-	awaitStatus(t, server.FreeAddr(t)+","+s.Endpoint, `default +- +leader +1\.\S+ +0 .* 0% used`, `Last backup: .* on default`)
+	awaitStatus(t, server.FreeAddr(t)+","+s.Endpoint, `default +- +leader +1\.\S+ +0 .* 0% used`, `Last backup: .* on default`,
+		"cannot use the endpoint", "connection refused")
 }
 
 func TestStatusWithoutThePage(t *testing.T) {

@@ -52,10 +52,15 @@ func TestOneSickMember(t *testing.T) {
 			all := w.clients()
 			for _, ailment := range sick.Ailments {
 				w.Recover()
+				w.CheckStatus(nil)
 				w.index = w.MustPut("/known", "known").Node.ModifiedIndex
 				ailment.Begin(w.Patient)
 				w.try(ailment.Name+", just begun", all[0], "write")
 				w.AwaitRefusal()
+				w.CheckStatus(func() error {
+					_, err := w.Put("/probe", "1")
+					return err
+				})
 				for _, c := range all {
 					w.tryAll(ailment.Name, c)
 				}

@@ -42,7 +42,11 @@ func TestGray(t *testing.T) {
 	for _, s := range scenarios {
 		t.Run(s.name+"/pando", func(t *testing.T) {
 			t.Parallel()
-			s.run(&rig{t: t, fault: s.fault, binary: pando})
+			r := &rig{t: t, fault: s.fault, binary: pando}
+			s.run(r)
+			for _, m := range r.Members() { // many scenarios leave their fault in place
+				m.CheckStatus(put(m, 1))
+			}
 		})
 		if *tableFile == "" {
 			continue

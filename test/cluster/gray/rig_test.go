@@ -131,6 +131,7 @@ func (r *rig) sickens(m *cluster.Member) {
 		}
 		return get(m, "/livez", 200)()
 	})
+	m.CheckStatus(put(m, 50_000))
 }
 
 // recovers waits until the probes pass. No client writes meanwhile.
@@ -139,6 +140,7 @@ func (r *rig) recovers(m *cluster.Member) {
 	r.reach("`/health` passes again, counted from the end of the fault", get(m, "/health", 200))
 	if r.Kind() == cluster.Pando {
 		r.must(get(m, "/readyz", 200))
+		m.CheckStatus(nil)
 	}
 	r.must(put(m, 1))
 }

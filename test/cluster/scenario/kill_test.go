@@ -76,7 +76,7 @@ func (r *rig) playRound(d time.Duration, random *rand.Rand) {
 	r.awaitTransactions()
 	t.Log(strings.Join(order, ", "))
 	r.judge()
-	c.Settle()
+	c.Settle().CheckStatus(nil)
 	c.SameTree()
 	r.sameTag()
 	r.remove(r.dir)

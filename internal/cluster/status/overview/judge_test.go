@@ -11,9 +11,16 @@ import (
 // Each case changes a healthy cluster, in which a leads and b follows.
 func TestJudge(t *testing.T) {
 	const bucket = `"status":{"offsite":{"everySeconds":10,"ageSeconds":`
-	for _, c := range []struct{ cluster, a, b, want string }{
+	for _, c := range []struct{ cluster, a, b, want, notes string }{
 		{},
-		{b: `"status":null`},
+		{b: `"status":null`, notes: "The health of b is unknown"},
+		{b: `"status":null,"missedBy":["1"]`, want: "b does not respond to a"},
+		{a: `"missedBy":["2"]`, want: "b cannot connect to a"},
+		{b: `"connected":false,"missedBy":["1"],"status":{"unhealthy":"x"}`, want: "b is cut off from a"},
+		{b: `"name":"","status":{"unhealthy":"it is catching up"}`, want: "2 is unhealthy (it is catching up)"},
+		{b: `"status":{"filesDamaged":true}`, want: "A file of b is damaged"},
+		{b: `"status":{"overdueCertificates":{"ca":-1}}`, want: "A CA certificate of b has expired"},
+		{b: `"status":{"migrating":true}`, notes: "The move from etcd is not finished"},
 		{b: `"connected":false,"status":null`, want: "b cannot be reached"},
 		{b: `"name":"","connected":false`, want: "A new member has not started"},
 		{b: `"name":"","connected":false,"replica":true`, want: "A new member has not finished joining"},
@@ -39,7 +46,7 @@ func TestJudge(t *testing.T) {
 		{b: bucket + `7}}`, want: "The offsite backups are behind"},
 		{
 			`"raised":["CORRUPT"],"siteDanger":"x"`, `"status":{"syncSeconds":1}`, `"differs":"x","status":{"quarantined":true}`,
-			"The alarm CORRUPT is raised; b is quarantined; a is slow; The cluster depends on one site",
+			"The alarm CORRUPT is raised; b is quarantined; a is slow; The cluster depends on one site", "",
 		},
 	} {
 		cluster := Cluster{Self: "1", Leader: "1", Members: []Member{
@@ -51,11 +58,17 @@ func TestJudge(t *testing.T) {
 		}
 		cluster.Judge()
 		cluster.Judge() // as the command does after the server
-		var texts []string
-		for _, p := range cluster.Problems {
-			texts = append(texts, p.Text)
+		texts := func(all []Problem) string {
+			var each []string
+			for _, p := range all {
+				each = append(each, p.Text)
+			}
+			return strings.Join(each, "; ")
 		}
-		if got := strings.Join(texts, "; "); got != c.want || cluster.Healthy != (c.want == "") {
+		if got := texts(cluster.Notes); got != c.notes {
+			t.Errorf("%+v: got the notes %q", c, got)
+		}
+		if got := texts(cluster.Problems); got != c.want || cluster.Healthy != (c.want == "") {
 			t.Errorf("%+v: got %q, healthy: %t", c, got, cluster.Healthy)
 		}
 	}

@@ -1,0 +1,96 @@
+package expiry
+
+import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"pando/metrics"
+)
+
+func issue(name, by string, life time.Duration) *x509.Certificate {
+	return &x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, RawSubject: []byte(name), RawIssuer: []byte(by),
+		NotBefore: time.Now(), NotAfter: time.Now().Add(life),
+	}
+}
+
+func ofApp(life time.Duration) []*x509.Certificate {
+	return []*x509.Certificate{issue("app", "ca", life)}
+}
+
+func expectOverdue(t *testing.T, c *Clients, hosts string) {
+	t.Helper()
+	got := ""
+	newest := metrics.Certificate{Kind: Client, User: "app", Due: time.Now().Add(day)}
+	for _, e := range Earliest(c.List(nil), []metrics.Certificate{newest}) {
+		if time.Now().After(e.Due) {
+			got += e.From
+		}
+	}
+	if got != hosts {
+		t.Fatalf("overdue on %q, want %q", got, hosts)
+	}
+}
+
+func TestTimelyRenewalsAreNeverOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c Clients
+		for pod := range 100 { // each has a new address, and keeps its connection
+			c.Open(ofApp(time.Hour), fmt.Sprint(pod))
+			time.Sleep(40 * time.Minute)
+			expectOverdue(t, &c, "")
+		}
+		late := ofApp(time.Hour)
+		time.Sleep(50 * time.Minute)
+		c.Open(late, "late")
+		expectOverdue(t, &c, "late")
+	})
+}
+
+func TestOtherMachinesDoNotHideAnOldCertificate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c Clients
+		closed := c.Open(ofApp(365*day), "first")
+		time.Sleep(360 * day)
+		for host := range 2 * maxUses {
+			c.Open(ofApp(365*day), fmt.Sprint(host))
+		}
+		if len(c.uses) != maxUses {
+			t.Errorf("%d certificates are kept", len(c.uses))
+		}
+		expectOverdue(t, &c, "first")
+		closed()
+		expectOverdue(t, &c, "")
+	})
+}
+
+func TestOnlyTheCAsInUseAreListed(t *testing.T) {
+	root, between := issue("root", "root", 9*day), issue("ca", "root", 5*day)
+	bundle := []*x509.Certificate{issue("retired", "retired", -day), issue("root", "root", day), root}
+	got := Chain(Server, append(ofApp(day), between), bundle)
+	if len(got) != 3 || !got[1].Expires.Equal(between.NotAfter) || !got[2].Expires.Equal(root.NotAfter) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestOneWarningADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		core, logs := observer.New(zap.WarnLevel)
+		var w Warnings
+		list := Chain(Server, ofApp(90*day), nil)
+		for range 90 * 24 {
+			w.Log(zap.New(core), list)
+			time.Sleep(time.Hour)
+		}
+		if logs.Len() != 14 {
+			t.Errorf("%d warnings", logs.Len())
+		}
+	})
+}
