@@ -28,9 +28,11 @@ type Restrictions interface {
 }
 
 // Enrollment judges the clients of a self-managed member, as Accept and CatchUp of tlsconfig.Options.
+// It also knows when the cluster's certificates expire.
 type Enrollment interface {
 	AcceptClient(*x509.Certificate) error
 	AwaitClient(context.Context, *x509.Certificate)
+	ClientDue(*x509.Certificate) time.Time
 	CertificateEnds() []metrics.Certificate
 }
 
@@ -112,6 +114,7 @@ func (p *Ports) askMember(client, peer *tlsconfig.Options) {
 	}
 	if p.cfg.SelfManaged() {
 		client.Accept = func(c *x509.Certificate) error { return p.enrollment.AcceptClient(c) }
+		p.presented.Due = func(c *x509.Certificate) time.Time { return p.enrollment.ClientDue(c) }
 		client.CatchUp = func(ctx context.Context, c *x509.Certificate) { p.enrollment.AwaitClient(ctx, c) }
 	}
 }

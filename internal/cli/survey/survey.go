@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/config"
 	"pando/internal/cli/v3conn"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/status/overview"
@@ -57,6 +58,9 @@ func Take(ctx context.Context, cfg client.Config) (*overview.Cluster, error) {
 	if len(working) == 0 {
 		failed := &client.UnavailableError{}
 		for _, v := range given {
+			if _, named := errors.AsType[*url.Error](v.err); !named {
+				v.err = fmt.Errorf("%s: %w", config.Redacted(v.url), v.err)
+			}
 			failed.Failures = append(failed.Failures, v.err)
 		}
 		return nil, failed

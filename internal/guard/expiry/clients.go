@@ -13,6 +13,9 @@ const maxUses = 256
 
 // Clients remembers the certificates that clients present. The zero value is ready for any goroutine.
 type Clients struct {
+	// Due is optional. It judges certificates whose dates do not tell their lifetime.
+	Due func(*x509.Certificate) time.Time
+
 	mu   sync.Mutex
 	uses map[holder]*use
 }
@@ -35,7 +38,7 @@ type use struct {
 // long-lived certificate, because connections usually outlive a short-lived certificate.
 func (u *use) current(now time.Time) bool {
 	end := u.chain[0].NotAfter
-	if u.open > 0 && end.Sub(u.due) == Notice && now.Before(end.Add(day)) {
+	if u.open > 0 && end.Sub(u.due) == notice && now.Before(end.Add(day)) {
 		return true
 	}
 	return now.Sub(u.seen) < day && (now.Before(u.due) || u.seen.After(u.due))
@@ -50,6 +53,9 @@ func (c *Clients) Open(chain []*x509.Certificate, host string) (closed func()) {
 	u := c.uses[key]
 	if u == nil {
 		u = &use{chain: chain, due: due(leaf)}
+		if c.Due != nil {
+			u.due = c.Due(leaf)
+		}
 		c.add(key, u, now)
 	}
 	u.seen = now
@@ -92,7 +98,7 @@ func (c *Clients) List(trusted []*x509.Certificate) (all []Entry) {
 	c.mu.Unlock()
 	for key, u := range uses {
 		entries := Chain(Client, u.chain, trusted)
-		entries[0].User, entries[0].From = key.user, key.host
+		entries[0].User, entries[0].From, entries[0].Due = key.user, key.host, u.due
 		all = append(all, entries...)
 	}
 	return all

@@ -27,8 +27,8 @@ const (
 
 const (
 	day = 24 * time.Hour
-	// Notice is how long before its end a long-lived certificate is reported.
-	Notice = 14 * day
+	// notice is how long before its end a long-lived certificate is reported.
+	notice = 14 * day
 	// maxIssuers bounds a chain, because CAs can sign each other.
 	maxIssuers = 8
 )
@@ -40,11 +40,13 @@ type Entry struct {
 	From    string // the host of a client that has presented the certificate
 }
 
-// due returns from when on a renewal is overdue. A short-lived certificate gets a fifth of its
-// lifetime as notice, because tools such as cert-manager renew when a third is left.
-func due(c *x509.Certificate) time.Time {
-	return c.NotAfter.Add(-min(Notice, c.NotAfter.Sub(c.NotBefore)/5))
+// Due returns from when on a renewal is overdue. A short-lived certificate gets a fifth of its lifetime
+// as notice, because tools such as cert-manager renew when a third is left. A lifetime of 0 is unknown.
+func Due(end time.Time, lifetime time.Duration) time.Time {
+	return end.Add(-min(notice, cmp.Or(lifetime/5, notice)))
 }
+
+func due(c *x509.Certificate) time.Time { return Due(c.NotAfter, c.NotAfter.Sub(c.NotBefore)) }
 
 // Chain returns the entries of a chain's first certificate, and then of its CAs. A trusted CA that has
 // signed nothing in use is not listed, so an old CA may stay in a bundle.

@@ -40,6 +40,8 @@ type Holder struct {
 	Ended bool `json:"ended,omitempty"`
 	// AllowRead are prefixes of keys that it may only read. Releases before 1.5.0 drop them.
 	AllowRead []string `json:"allowRead,omitempty"`
+	// TTL is the lifetime of the newest certificate, in seconds. Releases before 1.6.0 drop it.
+	TTL int64 `json:"ttl,omitempty"`
 
 	// Edited has the rights of the holder's role, if they differ from the prefixes. It is never stored.
 	Edited *Rights `json:"edited,omitempty"`
@@ -141,7 +143,7 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "cannot sign: %v", err)
 	}
-	h.Expires, h.Issuer = c.NotAfter, issuerID(a.Certificate)
+	h.Expires, h.TTL, h.Issuer = c.NotAfter, r.TTL, issuerID(a.Certificate)
 	// The record comes first: it says whose the user is, whatever fails afterwards.
 	if err := cmp.Or(s.write(ctx, v, holderTable, name, h), s.checkCaller(by)); err != nil {
 		return nil, err
@@ -170,17 +172,26 @@ func (s *Service) Holders(v *store.View) []Holder {
 	return all
 }
 
+// ClientDue returns from when on the renewal of a client's certificate is overdue. The cluster's
+// certificates are backdated, so the user's newest certificate has to tell their lifetime.
+func (s *Service) ClientDue(c *x509.Certificate) time.Time {
+	h, _ := read[Holder](s.o.Member.View(), holderTable, c.Subject.CommonName)
+	if c.NotAfter.After(h.Expires) { // this older certificate was issued for longer
+		return expiry.Due(c.NotAfter, 0)
+	}
+	return expiry.Due(c.NotAfter, time.Duration(h.TTL)*time.Second)
+}
+
 // CertificateEnds lists the member's own certificates, and the newest that each user was issued. It
 // omits those issued to root, because unrelated programs and browsers share that name.
 func (s *Service) CertificateEnds() (all []metrics.Certificate) {
 	for pair, end := range s.o.Identity.Ends() {
-		// A member renews its certificates when two thirds of their lifetime are left.
-		due := end.Add(-s.o.Identity.start.Config.Enrollment.CertLifetime / 3)
+		due := expiry.Due(end, s.o.Identity.start.Config.Enrollment.CertLifetime)
 		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end, Due: due})
 	}
 	for _, h := range s.Holders(s.o.Member.View()) {
 		if !h.Ended && h.Name != auth.RootName {
-			due := h.Expires.Add(-expiry.Notice)
+			due := expiry.Due(h.Expires, time.Duration(h.TTL)*time.Second)
 			all = append(all, metrics.Certificate{Kind: expiry.Client, User: h.Name, Expires: h.Expires, Due: due})
 		}
 	}

@@ -50,6 +50,10 @@ func (c *Cluster) Judge() {
 		c.report(c.viewer()+" knows no leader", c.Quorum+" Members that cannot be reached from there may still "+
 			"take writes: run `pando status` on their machines.", "reference/troubleshooting.md#pandonoleader")
 	}
+	if c.Self != "" && c.Member(c.Self).ID == "" {
+		c.report(c.Self+" has not caught up", "It is not in its own member list yet, and serves no keys. Ask another member.",
+			"reference/troubleshooting.md#a-member-does-not-catch-up")
+	}
 	for _, alarm := range c.Raised {
 		c.report("The alarm "+alarm+" is raised",
 			"The v3 API takes no keys until somebody runs `ETCDCTL_API=3 etcdctl alarm disarm`.", "reference/v3.md#alarms")

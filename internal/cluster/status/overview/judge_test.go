@@ -13,6 +13,7 @@ func TestJudge(t *testing.T) {
 	const bucket = `"status":{"offsite":{"everySeconds":10,"ageSeconds":`
 	for _, c := range []struct{ cluster, a, b, want, notes string }{
 		{},
+		{cluster: `"self":"3"`, want: "3 has not caught up"},
 		{b: `"status":null`, notes: "The health of b is unknown"},
 		{b: `"status":null,"missedBy":["1"]`, want: "b does not respond to a"},
 		{a: `"missedBy":["2"]`, want: "b cannot connect to a"},

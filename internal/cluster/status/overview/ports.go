@@ -69,7 +69,7 @@ func (c *Cluster) endpointTroubles() (all []trouble) {
 		}
 		if e.Foreign {
 			t.text = "A different cluster responds at " + e.URL
-			t.help = "Clients get other keys there than from the members above: " + e.Reason + ". Keep all data directories."
+			t.help = "Clients get other keys there (" + e.Reason + "). Keep all data directories."
 		} else if m.ID != "" {
 			t.text = "This client cannot reach " + m.called() + " at " + e.URL
 			t.help += " If other clients fail too, check the firewall and --advertise-client-urls."
