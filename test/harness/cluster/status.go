@@ -46,7 +46,7 @@ func (m *Member) CheckStatus(request func() error) {
 // problems omits those that a busy machine or a test's small disk causes, and that fail no request.
 func (m *Member) problems() (texts []string) {
 	t := m.cluster.t
-	command := "status -o json --timeout 2s --endpoints " + m.Endpoint
+	command := "status -o json --timeout 2s --endpoints " + m.client
 	var out string
 	if m.Host != nil {
 		out, _ = m.Host.Try(server.Build(t) + " " + command) // the output tells
