@@ -227,13 +227,9 @@ func (u Users) LacksPassword(name string) bool { return u.stored(name).GetOption
 // stored returns a user's record, or nil.
 func (u Users) stored(name string) (user *authpb.User) {
 	u.d.withFile(func(file backend.Backend) {
-		if file == nil { // the database is closed
-			return
+		if file != nil { // the database is not closed
+			user = newUserRecords(u.d.log, file).GetUser(name)
 		}
-		tx := schema.NewAuthBackend(u.d.log, file).ReadTx()
-		tx.RLock()
-		defer tx.RUnlock()
-		user = tx.UnsafeGetUser(name)
 	})
 	return user
 }
