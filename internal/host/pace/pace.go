@@ -13,8 +13,8 @@ const (
 	// Timeout is the time for a Piece. No write gets less.
 	Timeout = 30 * time.Second
 	// MaxSaved is how many timeouts a client can save up. It bounds the wait for a client that has
-	// stopped reading.
-	MaxSaved = 10
+	// stopped reading. It has to cover a proxy, whose receive buffer frees half a megabyte at a time.
+	MaxSaved = 30
 	// MaxUnsent is how many unsent bytes the socket of a paced response may hold. Without that limit,
 	// Linux buffers 4 MB, and wakes the writer only when a third of the buffer is free.
 	MaxUnsent = 2 * Piece
