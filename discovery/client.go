@@ -14,6 +14,7 @@ import (
 	"time"
 
 	v2 "pando/client"
+	"pando/internal/host"
 )
 
 const (
@@ -59,7 +60,7 @@ func newClient(token, proxy string) (*client, error) {
 	}
 	u.RawQuery, u.Fragment = "", ""
 	transport := &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}).DialContext,
+		DialContext:         host.ContextDialer(&net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}),
 		TLSHandshakeTimeout: handshakeTimeout,
 		// Requests are rare, and no server in between is surprised by a connection that was idle for long.
 		DisableKeepAlives:      true,

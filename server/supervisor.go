@@ -67,7 +67,7 @@ func (s *supervisor) runMember() (err error) {
 		Config: s.cfg, Disk: host.FS(), Logger: s.log,
 		Hosts:      func() []string { return ports.Hosts(s.cfg) },
 		PeerClient: func() (*http.Client, error) { return ports.EarlyPeerClient(s.cfg, joinTimeout) },
-		CanServe:   func() error { return ports.Check(s.cfg) },
+		CanServe:   func() error { return ports.Check(s.cfg, s.options.Network) },
 	})
 	s.noRepair = ""
 	var stage Process

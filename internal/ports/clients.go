@@ -82,7 +82,9 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 	c := &clientPort{Ports: p, member: member, limits: ClientLimits(p.cfg), budget: b}
 	h := httpapi.WithHosts(p.cfg.Hosts, p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, c.withV3(api, rpc))))
 	if p.network != nil { // package front needs real sockets
-		p.accept(c.newServer(h).Serve, p.clients.listeners[0].Listener)
+		server := httpapi.NewHTTPServer(h, p.log, c.limits)
+		openAccounts(server, b)
+		p.serve(&p.clients, "client", server)
 		return
 	}
 	p.front = front.New(instantReads{h, member.Opened()}, front.Options{

@@ -88,8 +88,8 @@ func Open(ctx context.Context, cfg *config.Config, kind Kind, network host.Netwo
 }
 
 // Check says why a member's ports cannot be bound now.
-func Check(cfg *config.Config) error {
-	p := &Ports{cfg: cfg, log: zap.NewNop()}
+func Check(cfg *config.Config, network host.Network) error {
+	p := &Ports{cfg: cfg, network: network, log: zap.NewNop()}
 	defer p.unbind()
 	return p.bind(Member)
 }

@@ -23,6 +23,7 @@ import (
 	"pando/internal/cluster/start/ca"
 	"pando/internal/endpoint"
 	"pando/internal/guard/access"
+	"pando/internal/host"
 	"pando/internal/host/netaddr"
 	"pando/internal/host/wait"
 )
@@ -73,7 +74,7 @@ func newJoiner(t *Token, election time.Duration, log *zap.Logger) *joiner {
 		Timeout:       answerTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: (&net.Dialer{Timeout: limit}).DialContext, TLSHandshakeTimeout: limit,
+			DialContext: host.ContextDialer(&net.Dialer{Timeout: limit}), TLSHandshakeTimeout: limit,
 			DisableKeepAlives: true,
 			TLSClientConfig: &tls.Config{
 				NextProtos:         []string{Protocol, "http/1.1"},
