@@ -44,6 +44,10 @@ type Config struct {
 	// Connecting is optional, and reports whether the member has not had the time to hear a leader yet.
 	// The member does not show its own state meanwhile. Connecting must not wait.
 	Connecting func() bool
+	// Opposes is optional, and reports whether this member must not vote for a candidate, because the
+	// member may have lost entries with its disk. The candidate may be the member itself. lastTerm is the
+	// term of the candidate's last entry. Opposes must not wait.
+	Opposes func(candidate, lastTerm uint64) bool
 
 	Heartbeat time.Duration // between a leader's heartbeats; one tick
 	Election  time.Duration // a follower's patience; at least five heartbeats

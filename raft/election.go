@@ -37,8 +37,35 @@ func (e *election) hear(m *raftpb.Message) {
 
 func (e *election) leaderChanged() { clear(e.vainRequests) }
 
-// barred reports whether this member should not lead. A lone voter has nobody to mislead.
-func (e *election) barred() bool { return e.cfg.Roster.Barred(e.self) && !e.lone() }
+// barred reports whether this member should not lead. A lone voter in quarantine has nobody to mislead.
+func (e *election) barred() bool {
+	return e.doubtsOwnLog() || (e.cfg.Roster.Barred(e.self) && !e.lone())
+}
+
+func (e *election) opposes(candidate, lastTerm uint64) bool {
+	return e.cfg.Opposes != nil && e.cfg.Opposes(candidate, lastTerm)
+}
+
+// opposesCandidate reports whether m asks for a vote that this member has no grounds to give.
+func (e *election) opposesCandidate(m *raftpb.Message) bool {
+	return asksForVote(m) && e.opposes(m.GetFrom(), m.GetLogTerm())
+}
+
+// doubtsOwnLog reports whether this member opposes its own election. That also holds if its log names no
+// other voter, because the log may be only the beginning of a cluster that grew. But a lone voter
+// that has elected itself before has written that log itself.
+func (e *election) doubtsOwnLog() bool {
+	if e.lone() && e.toDisk.ballot.vote == e.self {
+		return false
+	}
+	return e.opposes(e.self, e.storage.end().term)
+}
+
+// leadsAlone reports whether this member becomes the leader without any other member.
+func (e *election) leadsAlone() bool { return e.lone() && !e.doubtsOwnLog() }
+
+// onlyQuarantined reports whether this member is barred because of its state, and has a sound log.
+func (e *election) onlyQuarantined() bool { return e.cfg.Roster.Quarantined() && !e.doubtsOwnLog() }
 
 // holdsBack reports whether this member starts no election, whatever its state is worth. It has just
 // left the lead to the others, or its disk has yet to store the last term. etcd's election timer
@@ -52,7 +79,7 @@ func (e *election) abstains() bool { return e.barred() || e.holdsBack() }
 
 // isLastResort reports whether this member is quarantined, and the others have had their time.
 func (e *election) isLastResort() bool {
-	return e.liveness.timeoutsSince(e.leaderSeen) >= lastResortTimeouts && e.cfg.Roster.Quarantined()
+	return e.liveness.timeoutsSince(e.leaderSeen) >= lastResortTimeouts && e.onlyQuarantined()
 }
 
 // campaign begins an election, unless this member abstains.
@@ -88,6 +115,10 @@ func showsLeader(m *raftpb.Message) bool {
 	return m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat
 }
 
+func asksForVote(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
+}
+
 // missLeader forgets a leader that has sent no append or heartbeat for an election timeout. Most
 // members forget it by campaigning. The others would go on reporting it, and would ignore every
 // candidate. Each tick calls it.
@@ -118,8 +149,7 @@ func (e *election) declinesLead(m *raftpb.Message) bool {
 // ignoresCandidate reports whether m asks for a vote that a RawNode with fullRules would ignore while it
 // leads. A candidate that was handed the leadership says so in the context.
 func (e *election) ignoresCandidate(m *raftpb.Message) bool {
-	asks := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
-	return asks && e.leading && e.compat.built < e.compat.inForce && m.GetTerm() > e.term && len(m.GetContext()) == 0
+	return asksForVote(m) && e.leading && e.compat.built < e.compat.inForce && m.GetTerm() > e.term && len(m.GetContext()) == 0
 }
 
 // noteCandidate detects an etcd that has taken the place of a Pando before its log says so. Under
@@ -150,5 +180,5 @@ func (e *election) aheadOfLeader(m *raftpb.Message) bool {
 	if e.compat.preVote() || !showsLeader(m) || m.GetTerm() >= e.term {
 		return false
 	}
-	return len(e.conf.GetVoters()) == 0 || (e.barred() && !e.cfg.Roster.Quarantined())
+	return len(e.conf.GetVoters()) == 0 || (e.barred() && !e.onlyQuarantined())
 }

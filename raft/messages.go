@@ -95,6 +95,8 @@ func (l *loop) admits(m *raftpb.Message) bool {
 	case !l.logChecks.checkLog(m):
 		l.fired("log check")
 		l.failIfUnfit()
+	case l.election.opposesCandidate(m):
+		l.fired("abstention")
 	case l.logChecks.withholdsVote(m):
 		l.fired("withheld vote")
 	case l.election.ignoresCandidate(m):

@@ -123,16 +123,13 @@ type simRoster struct{ m *simMember }
 
 func (simRoster) Name(id uint64) string { return FormatID(id) }
 func (simRoster) Standby(uint64) bool   { return false }
-func (r simRoster) Quarantined() bool   { return r.m.quarantined && !r.m.opposes(r.m.id) }
+func (r simRoster) Quarantined() bool   { return r.m.quarantined }
 
 func (r simRoster) Site(id uint64) string { return r.m.s.plan.siteOf(id) }
 
 func (r simRoster) Barred(id uint64) bool {
 	other := r.m.s.member(id)
-	if other == r.m {
-		return other.quarantined || other.opposes(id)
-	}
-	return other.quarantined && other.shunned
+	return other.quarantined && (other.shunned || other == r.m)
 }
 
 // quarantineAhead leaves the last entries with a quarantined member, whose restart may put them

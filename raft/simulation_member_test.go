@@ -98,6 +98,9 @@ func (m *simMember) simConfig() Config {
 	if p.voting != nil {
 		cfg.Voting = func() voters.Policy { return *p.voting }
 	}
+	if m.program == thisRelease && !m.force && p.voting == nil {
+		cfg.Opposes = m.opposes
+	}
 	if m.force {
 		cfg.ForceNewCluster = func(id uint64) []byte { return contextOf(AddVoter, id) }
 	}
@@ -148,11 +151,7 @@ func (m *simMember) start() {
 		m.sm.half = &ledgerHalf{}
 	}
 	m.founding = &founding{}
-	if m.program != thisRelease || m.force || m.s.plan.voting != nil {
-		m.founding.Waive()
-	} else {
-		m.callTheRoll()
-	}
+	m.callTheRoll()
 	m.s.trace.add(m, "starts")
 	var sm StateMachine = m.sm
 	if m.program == thisRelease {

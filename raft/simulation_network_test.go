@@ -178,10 +178,7 @@ func (m *simMember) deliver(msg *raftpb.Message) {
 	if m.program != thisRelease && msg.GetType() == raftpb.MsgHeartbeatResp {
 		msg.LogTerm = nil // it knows no question for the end of its log
 	}
-	if m.withholdsVote(msg) {
-		m.s.tally["abstention"]++
-		return
-	}
+	m.meet(m.s.member(msg.GetFrom()))
 	select {
 	case m.node.inbox <- msg:
 		delete(m.disconnected, msg.GetFrom())

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
-
 	"pando/fsys/fsystest"
 	"pando/internal/cluster/admission"
 )
@@ -96,22 +94,23 @@ type founding struct {
 
 func (m *simMember) witness() admission.Witness {
 	started := slices.Sorted(maps.Keys(m.sm.published.Levels))
-	followed := m.node.loop.appliedTerm > 1
-	return admission.Witness{ID: m.id, Marked: m.marked, Blank: !m.readiness.ever, Started: started, Followed: followed}
+	return admission.Witness{
+		ID: m.id, Blank: !m.readiness.ever, Followed: m.marked || len(started) > 0,
+		Listed: m.sm.published.Members, Started: started,
+	}
 }
 
-// opposes reports whether a blank member must not vote for a candidate.
-func (m *simMember) opposes(candidate uint64) bool {
-	founded := m.marked || m.founding.metMarked
-	return !m.readiness.ever && founded && !m.founding.Supports(candidate)
+// opposes is Config.Opposes.
+func (m *simMember) opposes(candidate, lastTerm uint64) bool {
+	marked := m.marked || m.founding.metMarked
+	return !m.readiness.ever && !m.founding.Supports(admission.Candidate{ID: candidate, LastTerm: lastTerm}, marked)
 }
 
-// withholdsVote is called for each message that arrives, and reports whether the message is dropped.
-func (m *simMember) withholdsVote(msg *raftpb.Message) bool {
+// meet is called for each message that arrives. A sender shows its mark only on the connections that it
+// dials, so members with even IDs never see one, as behind a firewall.
+func (m *simMember) meet(sender *simMember) {
 	m.marked = m.marked || len(m.sm.published.Levels) > 0
-	m.founding.metMarked = m.founding.metMarked || m.s.member(msg.GetFrom()).marked
-	asks := msg.GetType() == raftpb.MsgVote || msg.GetType() == raftpb.MsgPreVote
-	return asks && m.opposes(msg.GetFrom())
+	m.founding.metMarked = m.founding.metMarked || (sender.marked && m.id%2 == 1)
 }
 
 // callTheRoll lets a blank member ask the others every two seconds, while it has no leader.
@@ -128,12 +127,11 @@ func (m *simMember) callTheRoll() {
 }
 
 func (m *simMember) rollCall() admission.RollCall {
-	c := admission.RollCall{Self: m.witness(), Voters: len(m.node.loop.conf.GetVoters())}
+	c := admission.RollCall{Self: m.witness(), Voters: m.node.loop.conf.GetVoters()}
 	for _, other := range m.s.members {
 		if other == m || !m.knows(other.id) {
 			continue
 		}
-		c.Others++
 		if !m.s.lost(m.id, other.id) && !m.s.lost(other.id, m.id) && !other.paused && !other.node.loop.replaying() {
 			c.Peers = append(c.Peers, other.witness())
 		}

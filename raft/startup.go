@@ -33,7 +33,7 @@ func (l *loop) campaignIfLone() {
 		return
 	}
 	l.startup.campaign = false
-	if !l.lone() {
+	if !l.election.leadsAlone() {
 		return
 	}
 	if err := l.rn.Campaign(); err != nil {
@@ -60,7 +60,7 @@ func (l *loop) checkReady() {
 		s.ready = true
 		close(l.n.ready)
 	}
-	if !s.replayed && (s.ready || !l.lone()) {
+	if !s.replayed && (s.ready || !l.election.leadsAlone()) {
 		s.replayed = true
 		close(l.n.replayed)
 		l.failIfUnfit()
@@ -86,7 +86,7 @@ func (l *loop) showsOwnState() bool {
 	if l.liveness.timeoutsSince(l.startup.lastHope) < leaderPatience {
 		return false
 	}
-	if l.lone() {
+	if l.election.leadsAlone() {
 		return l.toDisk.noSpace != nil
 	}
 	connecting := l.cfg.Connecting != nil && l.cfg.Connecting()
@@ -95,7 +95,7 @@ func (l *loop) showsOwnState() bool {
 
 // caughtUp reports whether this member has applied everything that was committed when it started.
 func (l *loop) caughtUp() bool {
-	if l.leadership.ownTerm || l.lone() {
+	if l.leadership.ownTerm || l.election.leadsAlone() {
 		return l.leadership.ownTerm
 	}
 	select {

@@ -77,6 +77,7 @@ type parts struct {
 	gate     *v3gate.Gate
 	forks    *fork.Detector
 	rollCall *rollcall.Monitor
+	lookout  *rollcall.Lookout
 
 	// Set by buildGuard.
 	auth         *auth.Service
@@ -219,6 +220,9 @@ func (p *parts) openLog() error {
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
 	engine.Replacing = func(applied, term uint64) { p.forks.SetAside(applied, term) }
 	engine.Cautious, engine.CaughtUpBefore, engine.Connecting = p.cfg.Repair, p.caughtUpBefore, p.connecting.Load
+	if p.begin.MayHaveLostData() {
+		engine.Opposes = p.links.Opposes
+	}
 	p.connecting.Store(p.cfg.SelfManaged())
 	engine.Logger, engine.Roster = p.options.Logger.Named(logEngine), roster{p}
 	if err := p.member.Start(state, engine); err != nil {
@@ -238,6 +242,9 @@ func (p *parts) connect() error {
 	p.core = core{p.member, changes.New(p.member, p.peers, p.etcds)}
 	p.gate = v3gate.New(p.life, p.member, p.links, p.peers)
 	p.rollCall = rollcall.New(p.begin, p.core, p.links, p.peerClient(p.cfg), p.log)
+	p.lookout = &rollcall.Lookout{
+		Start: p.begin, Member: p.core, Calls: p.links.Strangers(), Client: p.peerClient(p.cfg), Log: p.log,
+	}
 	if !p.begin.Isolated() {
 		p.links.Connect()
 	}
@@ -387,6 +394,7 @@ func (p *parts) serve() {
 	p.ports.ServePeers(peers)
 
 	p.run(func(ctx context.Context) { p.check(p.rollCall.Run(ctx)) })
+	p.run(func(ctx context.Context) { p.check(p.lookout.Run(ctx)) })
 	p.run(p.rollCall.SettleMark)
 	p.run(p.rollCall.GreetUnknown)
 	p.run(p.links.ReportAbsences)

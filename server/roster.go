@@ -5,11 +5,9 @@ type roster struct{ *parts }
 
 func (r roster) Name(id uint64) string { return r.links.Name(id) }
 
-func (r roster) Barred(id uint64) bool { return r.links.Defers(id) || r.checker.Quarantined(id) }
+func (r roster) Barred(id uint64) bool { return r.checker.Quarantined(id) }
 
-func (r roster) Quarantined() bool {
-	return r.checker.Refusal() != nil && !r.links.Defers(r.member.MemberID())
-}
+func (r roster) Quarantined() bool { return r.checker.Refusal() != nil }
 
 func (r roster) Standby(id uint64) bool { return r.member.Machine.Standby(id) }
 

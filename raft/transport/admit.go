@@ -67,6 +67,9 @@ func (t *Transport) judge(r *http.Request, from uint64) admission.Verdict {
 	if verdict == admission.Greet {
 		t.gatekeeper.MetUnknown(from, announcedIn(r))
 	}
+	if verdict != admission.Accept && verdict != admission.Removed && t.cfg.Refused != nil {
+		t.cfg.Refused(from, announcedIn(r), verdict == admission.OtherFounding)
+	}
 	return verdict
 }
 

@@ -72,6 +72,10 @@ type Config struct {
 	Connected func(id uint64)
 	// Expelled says that a peer told us that this member was removed from the cluster. It comes once at most.
 	Expelled func(err error)
+	// Refused says that a Gatekeeper's member has refused a sender that was never its peer. urls are where
+	// the sender claims to be. otherFounding says that it has shown this cluster's ID with another mark.
+	// Refused may be nil, and must not block.
+	Refused func(id uint64, urls []string, otherFounding bool)
 	// RoundTrip, which may be nil, is told the time of one to a peer: when it is connected, and twice a minute.
 	RoundTrip func(id uint64, took time.Duration)
 }

@@ -29,6 +29,13 @@ func (m Member) String() string {
 	return fmt.Sprintf("%s (%x)", cmp.Or(m.Name, strings.Join(m.PeerURLs, ",")), m.ID)
 }
 
+// Stranger is a caller whose raft messages a member has refused. It has only an ID and the peer URLs that it claims.
+type Stranger struct {
+	Member
+	// OtherFounding says that the caller has shown the member's cluster ID with another mark.
+	OtherFounding bool
+}
+
 // Place is what a cluster gives a member that joins or is repaired.
 type Place struct {
 	Cluster uint64   `json:"cluster"`

@@ -83,9 +83,10 @@ type Links struct {
 	transport atomic.Pointer[transport.Transport]
 	// joined is closed by Connect. Until then the member neither hears the others nor speaks to them:
 	// it may be a twin, or --force-new-cluster may be about to drop them.
-	joined  chan struct{}
-	joining sync.Once
-	unknown chan peer.Member // see Unknown; never closed
+	joined    chan struct{}
+	joining   sync.Once
+	unknown   chan peer.Member   // see Unknown; never closed
+	strangers chan peer.Stranger // see Strangers; never closed
 
 	absences absences
 
@@ -100,7 +101,7 @@ func New(m *member.Member, mark *founding.Mark) *Links {
 	return &Links{
 		m: m, Abstention: founding.Abstention{Mark: mark}, Stats: peerstats.New(nil), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
-		unknown: make(chan peer.Member, maxUnknown),
+		unknown: make(chan peer.Member, maxUnknown), strangers: make(chan peer.Stranger, 1),
 	}
 }
 
@@ -114,7 +115,7 @@ func (l *Links) Start(o Options) error {
 		DialTimeout: peer.DialTimeout(l.m.Config.Election), Election: l.m.Config.Election, Network: o.Network,
 		Silence: l.m.Config.Election / 2, AwaitMembers: l.awaitMembers(),
 		ReceiveSnapshot: l.receiveSnapshot, RoundTrip: l.m.Metrics.RoundTrip, Broken: l.m.ConnectionLost,
-		Expelled: func(error) { l.m.Expelled() },
+		Expelled: func(error) { l.m.Expelled() }, Refused: l.refused,
 		Connected: func(id uint64) { // in etcd's words, for which Bitnami's scripts wait
 			o.Log.Info("established TCP streaming connection with remote peer",
 				zap.String("name", l.Name(id)), zap.String("remote-peer-id", raft.FormatID(id)))
@@ -232,16 +233,6 @@ func (l *Links) ClockAhead(id uint64) time.Duration { return l.transport.Load().
 
 // Bytes counts what was exchanged with a member.
 func (l *Links) Bytes(id uint64) (sent, received uint64) { return l.transport.Load().Bytes(id) }
-
-// Defers reports whether id is this member, and must not lead because it may lack acknowledged writes.
-// A member without entries also defers while a peer with a mark is connected. A quorum has stored the
-// mark, so only members that have lost their disks could elect this member.
-func (l *Links) Defers(id uint64) bool {
-	if l.transport.Load() == nil || id != l.m.MemberID() {
-		return false
-	}
-	return l.Opposes(id) || (!founding.HadLeader(l.m.View()) && l.Active(l.MarkedPeer()))
-}
 
 // MayHaveFollowed reports whether the cluster with the given founding mark may count on entries that
 // this member has acknowledged. A start on an older log would take those back.

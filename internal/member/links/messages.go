@@ -71,9 +71,6 @@ func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject():
 		l.Stats.Acknowledged(m.GetFrom(), m.GetIndex())
 	}
-	if l.WithholdsVote(m) {
-		return nil
-	}
 	if m.GetType() == raftpb.MsgProp && compat.Published(l.m.View()).AtFirstRelease() {
 		m.Entries = slices.DeleteFunc(m.Entries, l.endsFirstRelease)
 	}

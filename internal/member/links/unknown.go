@@ -32,6 +32,16 @@ func (l *Links) MetUnknown(id uint64, urls []string) {
 // Unknown delivers the senders that should be greeted, once for each of their calls.
 func (l *Links) Unknown() <-chan peer.Member { return l.unknown }
 
+func (l *Links) refused(id uint64, urls []string, otherFounding bool) {
+	select {
+	case l.strangers <- peer.Stranger{Member: peer.Member{ID: id, PeerURLs: urls}, OtherFounding: otherFounding}:
+	default: // the stranger calls again
+	}
+}
+
+// Strangers delivers some of the calls that were refused because they come from no member of this cluster.
+func (l *Links) Strangers() <-chan peer.Stranger { return l.strangers }
+
 // Introduce lets in a member that this one's log does not name yet.
 func (l *Links) Introduce(id uint64, urls []string) {
 	l.mu.Lock()

@@ -111,6 +111,9 @@ func (a *Applicant) Run(ctx context.Context, client peer.Client) (rules.Ruling, 
 		case a.HasToken && (got.Action == rules.Refuse || got.Action == rules.Unreached):
 			return rules.WithoutRepair.Because("%s", got.Reason), nil
 		case got.Action == rules.Refuse, got.Action == rules.WithoutRepair:
+			if a.Empty { // a recorded refounding has to keep the member from serving
+				return got.Ruling, nil
+			}
 			return got.Ruling, a.journal.RecordCause("")
 		case wait.Sleep(ctx, pause):
 			a.report("this member serves no keys, and waits: " + got.Reason)

@@ -15,6 +15,7 @@
 //
 //	rules/        whether a repair may begin
 //	cause.go      which errors a repair cures
+//	refounded.go  the error of a single server that belongs to an earlier cluster
 //	applicant.go  step 1, and the route on the peer port
 //	service.go    step 2
 //	self.go       step 4, and step 1 for a member that still runs

@@ -30,6 +30,8 @@ func ExplainDiscovery(cfg *config.Config, log *zap.Logger, err error) {
 		log.Error("But no valid cluster configuration was found in the given data dir (" + cfg.DataDir + ").")
 		log.Info("Please check the given data dir path if the previous bootstrap succeeded")
 		log.Info("or use a new discovery token if the previous bootstrap failed.")
+		log.Error("If this member has lost its data, replace its --discovery by --repair and an " +
+			"--initial-cluster that lists the current members.")
 	case errors.Is(err, discovery.ErrDuplicateName):
 		log.Error("member with duplicated name has registered with discovery service token(" + token + ").")
 		log.Error("please check (cURL) the discovery token for more information.")

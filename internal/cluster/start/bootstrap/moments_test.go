@@ -144,7 +144,7 @@ func TestStateFilesStayOffALaterDisk(t *testing.T) {
 	defer s.Close()
 	expect(t, "another file system", os.Symlink("/proc", late), "")
 	s.Mark.Applied(2, "/0/founding/2", "EMPTY")
-	expect(t, "Reset", s.Mark.Reset(), "mounted")
+	expect(t, "Reset", s.Mark.Reset(false), "mounted")
 	expect(t, "Write", file.Write("other"), "mounted")
 	if got := file.Text(); got != "real" {
 		t.Errorf("the file has %q", got)

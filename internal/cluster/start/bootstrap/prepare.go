@@ -131,6 +131,10 @@ func (s *Start) Isolated() bool {
 	return s.Config.ForceNewCluster || s.Config.SelfManaged() && !s.Empty
 }
 
+// MayHaveLostData reports whether the member's ID may have run on another disk. A self-managed member
+// gets a new ID with each empty directory, and --force-new-cluster overrules the peers.
+func (s *Start) MayHaveLostData() bool { return !s.Config.SelfManaged() && !s.Config.ForceNewCluster }
+
 // LogOpened records that the member has an open log. It comes before the member talks to others. A
 // joiner listens to the members that it was told of, at each start until it has caught up.
 func (s *Start) LogOpened(node *raft.Node, ports enroll.Ports) error {

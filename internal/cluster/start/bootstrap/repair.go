@@ -17,6 +17,9 @@ import (
 // Applicant returns who asks for the repair of a member that has ended with an error. If there is to
 // be none, it returns that error, with the reason.
 func (s *Start) Applicant(ended error) (a *repair.Applicant, err error) {
+	if refounded, ok := errors.AsType[*repair.Refounded](ended); ok {
+		return s.giveWay(refounded)
+	}
 	cause := repair.CauseOf(ended)
 	if errors.Is(ended, raft.ErrRemoved) && s.Journal.RecordedCause() == repair.Quarantine {
 		cause = repair.Quarantine // the leader knows whether the removal was for that
@@ -53,6 +56,25 @@ func (s *Start) Applicant(ended error) (a *repair.Applicant, err error) {
 	return a, nil
 }
 
+// giveWay is Applicant for a single server that has learned of its earlier cluster. The finding is
+// stored first, or each restart would serve the wrong keys until the next call.
+func (s *Start) giveWay(ended *repair.Refounded) (*repair.Applicant, error) {
+	if err := s.Journal.RecordRefounding(ended); err != nil {
+		return nil, errors.Join(ended, err)
+	}
+	dir := s.Config.DataDir
+	if s.Config.Repair && s.noRepair == "" {
+		s.log.Warn(ended.Error() + ". It asks that cluster for a repair, which keeps the writes that it has " +
+			"accepted meanwhile in " + filepath.Join(dir, datadir.SetAside))
+		return s.applicant(repair.Empty), nil
+	}
+	return nil, fmt.Errorf("%w. %s has only the writes that it has accepted meanwhile. If its disk is not "+
+		"mounted, mount it. Otherwise move the directory aside, remove the member from that cluster, add "+
+		"it again, and start it with the flags that `member add` prints. %s. To abandon that cluster "+
+		"instead, stop its members, and start this server once with --force-new-cluster",
+		ended, dir, repairAdvice(s.noRepair, "--repair does all that"))
+}
+
 // checkRepair says why damaged data has to stay where it is.
 func (s *Start) checkRepair(a *repair.Applicant, ended error) error {
 	switch compared, err := verdict.Load(s.Config.DataDir); {
@@ -79,7 +101,9 @@ func (s *Start) applicant(cause repair.Cause) *repair.Applicant {
 
 // recordedDamage returns the damage that an earlier process has found, and that this start could not find.
 func (s *Start) recordedDamage() error {
-	switch {
+	switch refounded := s.Journal.RecordedRefounding(); {
+	case refounded != nil && !s.Config.ForceNewCluster:
+		return refounded
 	case s.Config.ForceNewCluster || !s.Config.Repair:
 		return s.Journal.RecordCause("")
 	case s.Journal.RecordedCause() == repair.Rollback:

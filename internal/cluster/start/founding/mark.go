@@ -18,6 +18,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -35,6 +36,8 @@ type Mark struct {
 	blank   atomic.Bool
 	unsaved atomic.Bool // the last write of the file has failed
 	mu      sync.Mutex  // held while the file is written
+
+	foundedAlone time.Time // zero unless this process has done so; Reset sets it before the member runs
 }
 
 // Load reads the mark of a data directory. A damaged file counts as none: a wrong mark would shut
@@ -74,7 +77,11 @@ func (m *Mark) String() string { return m.value.Load().(string) }
 func (m *Mark) Blank() bool { return m.blank.Load() }
 
 // Reset durably forgets the mark, and makes the directory blank. It comes before a new log is made.
-func (m *Mark) Reset() error {
+// alone says that the log founds a cluster of one member.
+func (m *Mark) Reset(alone bool) error {
+	if alone {
+		m.foundedAlone = time.Now()
+	}
 	m.value.Store("")
 	m.blank.Store(true)
 	if err := durable.MakeDir(m.file.Disk, filepath.Dir(m.file.Path)); err != nil {

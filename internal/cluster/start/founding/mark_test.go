@@ -33,7 +33,7 @@ func TestTheFirstMarkOfItsOwnTermStays(t *testing.T) {
 	if got := reload(); got != "FIRST" {
 		t.Errorf("the mark is %q", got)
 	}
-	if err := m.Reset(); err != nil || reload() != "" {
+	if err := m.Reset(false); err != nil || reload() != "" {
 		t.Errorf("after Reset the mark is %q: %v", reload(), err)
 	}
 }
@@ -44,7 +44,7 @@ func TestADirectoryIsBlankUntilItHasCaughtUp(t *testing.T) {
 	if reload().Blank() {
 		t.Error("a directory without the file, as etcd leaves it, is blank")
 	}
-	if err := reload().Reset(); err != nil {
+	if err := reload().Reset(false); err != nil {
 		t.Fatal(err)
 	}
 	reload().take("MARK")
@@ -82,7 +82,9 @@ func TestAMissingMarkProvesNoOtherCluster(t *testing.T) {
 	} {
 		var a Abstention
 		a.Mark, _ = newMark(t)
-		a.MetMarked(c.markedPeer)
+		if c.markedPeer != 0 {
+			a.MetMarked(c.markedPeer)
+		}
 		a.Mark.take(c.own)
 		if got := a.MayBelongTo(c.onDisk); got != c.want {
 			t.Errorf("%s: got %v", name, got)

@@ -2,7 +2,6 @@ package founding
 
 import (
 	"context"
-	"crypto/rand"
 	"slices"
 	"time"
 
@@ -30,7 +29,7 @@ const (
 
 // Settle returns when the member has a durable mark, or ctx ends.
 func (m *Mark) Settle(ctx context.Context, member Member, client peer.Client) {
-	fresh := rand.Text() // the same in each attempt, because an earlier one may still be committed
+	fresh := m.fresh() // the same in each attempt, because an earlier one may still be committed
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, lastPause) {
 		_, changed := member.WatchLeader()
 		switch st := member.Status(); {

@@ -70,7 +70,8 @@ func (m *Monitor) plan(self peer.Identity, leaderless bool, tips []string) *call
 	if m.votesAlone() {
 		c.urls = slices.Concat(c.urls, m.location.Former)
 	}
-	if len(c.urls) == 0 && m.connected && m.tokenSettled {
+	needsGrounds := self.Blank && leaderless // for its campaign, even if it is the only member
+	if len(c.urls) == 0 && m.connected && m.tokenSettled && !needsGrounds {
 		return nil
 	}
 	return c

@@ -15,5 +15,6 @@
 //	judge.go    whether the member has to exit, or must not vote
 //	answer.go   the reply to another member's greeting
 //	unknown.go  greeting a sender that the log does not name
+//	lookout.go  how a single server learns of its earlier cluster
 //	report.go   what the log says
 package rollcall

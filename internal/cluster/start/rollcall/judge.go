@@ -111,25 +111,26 @@ func (a answers) ahead() string {
 }
 
 // witnesses returns what the answers, and this member's own list, say about lost disks.
-func (a answers) witnesses(own []peer.Member) admission.RollCall {
-	c := admission.RollCall{Self: witness(a.Self, own), Others: a.Others, Voters: len(a.Voters)}
-	counted := map[uint64]bool{}
-	for _, r := range a.Replies {
-		if r.Member != 0 && a.fromPeer(r) && !counted[r.Member] {
-			counted[r.Member] = true
-			c.Peers = append(c.Peers, witness(r.Identity, r.Members))
+func (a answers) witnesses(own []peer.Member, routes map[uint64][]string) admission.RollCall {
+	c := admission.RollCall{Self: witness(a.Self.Member, a.Self, own), Voters: a.Voters}
+	for id, urls := range routes {
+		i := slices.IndexFunc(a.Replies, func(r peer.Reply) bool { return a.fromPeer(r) && r.From(id, urls) })
+		if i >= 0 {
+			c.Peers = append(c.Peers, witness(id, a.Replies[i].Identity, a.Replies[i].Members))
 		}
 	}
 	return c
 }
 
-func witness(who peer.Identity, members []peer.Member) admission.Witness {
-	w := admission.Witness{ID: who.Member, Marked: who.Mark != "", Blank: who.Blank}
-	w.Followed = who.Applied > uint64(len(members)) // a bootstrap writes one entry for each member
+// witness describes a member. etcd and releases before 1.2 give only their list, and no identity.
+func witness(id uint64, who peer.Identity, members []peer.Member) admission.Witness {
+	w := admission.Witness{ID: id, Blank: who.Blank}
 	for _, m := range members {
-		if m.Started() {
+		w.Listed = append(w.Listed, m.ID)
+		if len(m.ClientURLs) > 0 || (m.Started() && who.Member != 0) { // etcd names founders that have not started
 			w.Started = append(w.Started, m.ID)
 		}
 	}
+	w.Followed = who.Mark != "" || len(w.Started) > 0
 	return w
 }

@@ -70,7 +70,7 @@ func TestWhatABlankMemberWaitsFor(t *testing.T) {
 		"emptied beside one survivor":  {amongThree(knows, from(3, "")), true, false},
 	} {
 		c.Self.Blank = true
-		lost := new(admission.Abstention).Hear(c.witnesses(nil))
+		lost := new(admission.Abstention).Hear(c.witnesses([]peer.Member{{ID: 2}, {ID: 3}}, map[uint64][]string{2: nil, 3: nil}))
 		if c.heard() != c.isHeard || lost != c.lost {
 			t.Errorf("%s: heard is %t, staying out is %t", name, c.heard(), lost)
 		}

@@ -40,9 +40,8 @@ type Links interface {
 	Connect()
 	// Joined is closed by that.
 	Joined() <-chan struct{}
-	// Hear and Waive decide for whom a blank member votes: see admission.Abstention.
+	// Hear decides for whom a blank member votes: see admission.Abstention.
 	Hear(admission.RollCall) (staysOut bool)
-	Waive()
 	// Routes returns the URLs at which each other member is dialled.
 	Routes() map[uint64][]string
 	// Reroute has a member dialled elsewhere, until its URLs in the member list change.
@@ -103,9 +102,6 @@ func New(start *bootstrap.Start, member Member, links Links, client peer.Client,
 	if start.Identity != nil {
 		client.OwnKey = start.Identity.PeerKey()
 	}
-	if !mayHaveLostData(start.Config) {
-		links.Waive()
-	}
 	return &Monitor{
 		start: start, cfg: start.Config, member: member, links: links, client: client, log: log,
 		checked: make(chan struct{}), tips: make(chan []string, 1),
@@ -114,10 +110,6 @@ func New(start *bootstrap.Start, member Member, links Links, client peer.Client,
 		tokenSettled: start.Config.Enrollment.Join == "" || start.Empty,
 	}
 }
-
-// mayHaveLostData reports whether a blank member has to ask its peers before it votes. A self-managed
-// member gets a new ID with each empty directory, and --force-new-cluster overrules the peers.
-func mayHaveLostData(cfg *config.Config) bool { return !cfg.SelfManaged() && !cfg.ForceNewCluster }
 
 // Checked is closed when a roll call has found nothing against this process. It may serve clients
 // then, although it takes no part in raft until another member has answered.
@@ -259,7 +251,7 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a answers) error {
 		return nil
 	}
 	behind := m.follow(c, a)
-	lostData := mayHaveLostData(m.cfg) && m.links.Hear(a.witnesses(m.members()))
+	lostData := m.start.MayHaveLostData() && m.links.Hear(a.witnesses(m.members(), c.routes))
 	unheard := !forced && m.cfg.SelfManaged() && !m.connected && !c.dialled && !a.heard()
 	m.pass(!lostData && !unheard)
 	if c.leaderless && lostData {
@@ -288,7 +280,7 @@ func (m *Monitor) follow(c *call, a answers) (behind bool) {
 	for _, r := range a.Replies {
 		if !a.Self.SameCluster(r.Identity) {
 			expected := slices.Contains(urlsOf(c.routes), r.At)
-			if expected && m.report.otherCluster(r, a.Self, m.cfg.DataDir) && r.Cluster == a.Self.Cluster {
+			if expected && m.report.otherCluster(r, a.Self, m.cfg) && r.Cluster == a.Self.Cluster {
 				m.links.Reconnect(r.Member) // a connection may be older than one of the marks
 			}
 			continue

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"pando/config"
 	"pando/internal/cluster/peer"
 	"pando/raft"
 	"pando/store"
@@ -68,13 +69,17 @@ func (r *report) reachable(reached bool, urls []string) {
 }
 
 // otherCluster reports whether the warning was due.
-func (r *report) otherCluster(other peer.Reply, self peer.Identity, dataDir string) bool {
+func (r *report) otherCluster(other peer.Reply, self peer.Identity, cfg *config.Config) bool {
 	what := "cluster " + raft.FormatID(other.Cluster)
 	if other.Cluster == self.Cluster {
 		what = "another founding of this cluster, with another mark"
 	}
-	return r.warn(fmt.Sprintf("%s answers as a member of %s, and is ignored: its data is not that in %s (docs/reference/troubleshooting.md)",
-		other.At, what, dataDir))
+	text := fmt.Sprintf("%s answers as a member of %s, and is ignored: its data is not that in %s", other.At, what, cfg.DataDir)
+	if self.Blank && hasRunIn(other, cfg) { // the flags do not give the IDs of a restored or grown cluster
+		text += ". This member has run in that cluster. To rejoin it, stop this member, move its directory " +
+			"aside, and start it with --repair"
+	}
+	return r.warn(text + " (docs/reference/troubleshooting.md)")
 }
 
 // quorum explains why there is no leader, unless most voters have answered. If this member is behind,

@@ -1,0 +1,35 @@
+package repair
+
+import (
+	"strings"
+
+	"pando/internal/cluster/peer"
+)
+
+// Refounded ends a single server that has founded a new cluster, although it is a member of an
+// earlier cluster. It has none of that cluster's data, so its repair has the cause Empty.
+type Refounded struct {
+	Caller peer.Member // of the earlier cluster
+}
+
+func (r *Refounded) Error() string {
+	return "this server has begun a new cluster on an empty directory, but it is a member of an earlier " +
+		"cluster, which has called from " + strings.Join(r.Caller.PeerURLs, ",")
+}
+
+// RecordRefounding durably notes the finding for later starts, and the caller as a member to ask for the repair.
+func (j *Journal) RecordRefounding(r *Refounded) error {
+	if err := j.update(func(n *Notes) { n.Members = []peer.Member{r.Caller} }); err != nil {
+		return err
+	}
+	return j.RecordCause(Empty)
+}
+
+// RecordedRefounding returns the finding of RecordRefounding, or nil.
+func (j *Journal) RecordedRefounding() *Refounded {
+	members := j.Notes().Members
+	if j.RecordedCause() != Empty || len(members) == 0 {
+		return nil
+	}
+	return &Refounded{members[0]}
+}

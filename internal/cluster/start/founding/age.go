@@ -1,0 +1,44 @@
+package founding
+
+import (
+	"crypto/rand"
+	"encoding/base32"
+	"encoding/binary"
+	"time"
+
+	"pando/internal/host"
+)
+
+// A member that founds a cluster alone has nobody to ask whether that cluster exists already. So it ends
+// its mark with the time, and gives way to an earlier cluster during the first hour. Every release
+// takes the longer mark as it is.
+
+const (
+	probation    = time.Hour
+	randomLength = 26 // of a mark
+)
+
+var timeEncoding = base32.StdEncoding.WithPadding(base32.NoPadding)
+
+// fresh returns a new mark.
+func (m *Mark) fresh() string {
+	mark := rand.Text()[:randomLength]
+	if m.foundedAlone.IsZero() {
+		return mark
+	}
+	return mark + timeEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, uint32(host.Now().Unix())))
+}
+
+// OnProbation reports whether a single member has founded this cluster on an empty directory, less
+// than an hour ago. The founding process does not depend on the wall clock for that.
+func (m *Mark) OnProbation() bool {
+	if !m.foundedAlone.IsZero() {
+		return time.Since(m.foundedAlone) < probation
+	}
+	mark := m.String()
+	seconds, err := timeEncoding.DecodeString(mark[min(len(mark), randomLength):])
+	if err != nil || len(seconds) != 4 {
+		return false
+	}
+	return host.Now().Sub(time.Unix(int64(binary.BigEndian.Uint32(seconds)), 0)).Abs() < probation
+}
