@@ -25,6 +25,12 @@ func (c *cluster) leaveBehind(writes int, away ...*member) {
 	c.recover(others...)
 }
 
+// loseDisk kills the member, and empties its disk.
+func (m *member) loseDisk() {
+	inprocess.Must(m.c.t, m.kill())
+	inprocess.Must(m.c.t, os.RemoveAll(m.dir))
+}
+
 // emptyDisks stops all members, and starts some on empty disks. With no peer to warn them, these
 // members begin under their old IDs.
 func (c *cluster) emptyDisks(emptied ...*member) {
@@ -41,8 +47,7 @@ func (c *cluster) emptyDisks(emptied ...*member) {
 // foundAgain forgets the cluster, and starts some of its founders as if for the first time.
 func (c *cluster) foundAgain(first ...*member) {
 	for _, m := range c.members {
-		inprocess.Must(c.t, m.kill())
-		inprocess.Must(c.t, os.RemoveAll(m.dir))
+		m.loseDisk()
 	}
 	c.written = nil
 	c.heal(first...)

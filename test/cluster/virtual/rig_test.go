@@ -2,7 +2,9 @@ package virtual
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -20,6 +22,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"pando/config"
+	"pando/internal/cluster/start/ca"
+	"pando/internal/cluster/start/enroll"
 	"pando/internal/host"
 	"pando/internal/host/wait"
 	"pando/server"
@@ -37,6 +41,11 @@ type options struct {
 	election time.Duration
 	// tight disks have room for the log and snapshots, but neither for a copy nor for v3 keys.
 	tight bool
+	// selfManaged members are started with --init and --join, and use TLS.
+	selfManaged bool
+	// peerPort is the same for all members. The default is 2380.
+	peerPort string
+	flags    []string // for every start
 }
 
 func usual(size int) options { return options{size: size, election: time.Second} }
@@ -50,7 +59,7 @@ type cluster struct {
 	log     *zap.Logger
 	logs    *observer.ObservedLogs
 	members []*member // that were not removed
-	made    int       // members so far
+	made    []*member // all members so far
 	written []string  // the keys whose writes were acknowledged
 
 	dial      func(ctx context.Context, network, address string) (net.Conn, error) // as a client
@@ -79,18 +88,36 @@ func run(t *testing.T, o options, story func(*cluster)) {
 		core, logs := observer.New(zap.InfoLevel)
 		c := &cluster{options: o, t: t, network: memnet.New(), log: zap.New(core), logs: logs}
 		c.dial = host.Dialer(c.network.Host("127.0.0.1"), &net.Dialer{Timeout: time.Minute})
-		c.client = &http.Client{Transport: &http.Transport{DialContext: c.dial, DisableKeepAlives: true}}
+		c.client = &http.Client{
+			Transport: &http.Transport{DialContext: c.dial, DialTLSContext: c.dialAsRoot, DisableKeepAlives: true},
+		}
 		c.network.Delay(time.Millisecond)
 		defer c.close()
-		for range o.size {
-			c.members = append(c.members, c.newMember())
-		}
-		for _, m := range c.members {
-			m.bootstrap = c.bootstrap("new")
-		}
-		c.recover(c.members...)
+		c.recover(c.founders(o.size)...)
 		story(c)
 	})
+}
+
+// dialAsRoot connects to a self-managed member, with the certificate of root from that member's directory.
+func (c *cluster) dialAsRoot(ctx context.Context, network, address string) (net.Conn, error) {
+	i := slices.IndexFunc(c.members, func(m *member) bool { return strings.HasPrefix(address, m.ip+":") })
+	pki := enroll.DirOf(c.members[i].dir)
+	root, err := tls.LoadX509KeyPair(pki.CertFile(ca.RootPair), pki.KeyFile(ca.RootPair))
+	if err != nil {
+		return nil, err
+	}
+	conn, err := c.dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return tls.Client(conn, &tls.Config{Certificates: []tls.Certificate{root}, InsecureSkipVerify: true}), nil
+}
+
+func (o options) url(ip, port string) string {
+	if o.selfManaged {
+		return "https://" + ip + ":" + port
+	}
+	return "http://" + ip + ":" + port
 }
 
 func (c *cluster) close() {
@@ -99,7 +126,7 @@ func (c *cluster) close() {
 			fmt.Fprintln(c.t.Output(), e.Time.Format("04:05.000"), e.LoggerName, e.Message, e.ContextMap())
 		}
 	}
-	for _, m := range c.members {
+	for _, m := range c.made {
 		m.kill()
 	}
 	time.Sleep(time.Minute) // the timers of libraries run out
@@ -114,15 +141,25 @@ func (c *cluster) logged(text string) int { return c.logs.FilterMessageSnippet(t
 func (c *cluster) pass(timeouts float64) { time.Sleep(time.Duration(timeouts * float64(c.election))) }
 
 func (c *cluster) newMember() *member {
-	c.made++
 	disk := c.t.TempDir()
 	if c.tight {
 		disk = harness.SmallDisk(c.t, "24m")
 	}
-	return &member{
-		c: c, name: fmt.Sprint("m", c.made), ip: fmt.Sprint("127.0.1.", c.made),
-		dir: filepath.Join(disk, "data"),
+	number := len(c.made) + 1
+	m := &member{c: c, name: fmt.Sprint("m", number), ip: fmt.Sprint("127.0.1.", number), dir: filepath.Join(disk, "data")}
+	c.made = append(c.made, m)
+	return m
+}
+
+// founders gives an empty cluster its first members. They do not run yet.
+func (c *cluster) founders(size int) []*member {
+	for range size {
+		c.members = append(c.members, c.newMember())
 	}
+	for _, m := range c.members {
+		m.bootstrap = c.bootstrap("new")
+	}
+	return c.members
 }
 
 func (c *cluster) bootstrap(state string) []string {
@@ -159,33 +196,38 @@ func (c *cluster) await(what string, try func() error) {
 }
 
 func (m *member) String() string  { return m.name }
-func (m *member) peerURL() string { return "http://" + m.ip + ":2380" }
+func (m *member) peerURL() string { return m.c.url(m.ip, cmp.Or(m.c.peerPort, "2380")) }
 func (m *member) ended() bool     { return m.process != nil && wait.Closed(m.process.Failed()) }
 
 // clientURL differs from start to start, so the member has to publish its record each time.
-func (m *member) clientURL() string { return fmt.Sprintf("http://%s:%d", m.ip, 3000+m.starts) }
+func (m *member) clientURL() string { return m.c.url(m.ip, fmt.Sprint(3000+m.starts)) }
 
 // start does nothing if the member runs.
-func (m *member) start(flags ...string) {
+func (m *member) start(flags ...string) { inprocess.Must(m.c.t, m.tryStart(flags...)) }
+
+// tryStart is start for a member that may refuse to start.
+func (m *member) tryStart(flags ...string) error {
 	if m.process != nil {
-		return
+		return nil
 	}
 	c := m.c
-	c.note("start", m)
+	c.note("start", m, m.bootstrap, flags)
 	m.starts++
 	m.announceStart()
-	cfg, err := config.Parse(slices.Concat(m.bootstrap, flags, []string{
+	cfg, err := config.Parse(slices.Concat([]string{
 		"--name", m.name, "--data-dir", m.dir, "--snapshot-count", "10", "--corrupt-check-time", "10s",
 		"--listen-peer-urls", m.peerURL(), "--initial-advertise-peer-urls", m.peerURL(),
 		"--listen-client-urls", m.clientURL(), "--advertise-client-urls", m.clientURL(),
 		"--election-timeout", fmt.Sprint(c.election.Milliseconds()),
 		"--heartbeat-interval", fmt.Sprint(c.election.Milliseconds() / 10),
 		"--self", "--scrub-every", "0", // waiting for inotify would stop the clock
-	}))
-	inprocess.Must(c.t, err)
+	}, m.c.flags, m.bootstrap, flags))
+	if err != nil {
+		return err
+	}
 	m.host = c.network.Host(m.ip)
 	m.process, err = server.Start(cfg, server.Options{Network: m.host, Logger: c.log.Named(m.name)})
-	inprocess.Must(c.t, err)
+	return err
 }
 
 // stop ends the member in order. It returns the error with which it had ended by itself.

@@ -49,8 +49,6 @@ func TestForcedMemberAdmitsNobodyOfItsFormerCluster(t *testing.T) {
 		forced := c.members[0]
 		forced.kill()
 		caller := c.add(forced)
-		former := c.without(forced)
-		defer func() { c.members = append(c.members, former...) }()
 		c.members = []*member{forced}
 		forced.start("--force-new-cluster")
 		second := c.add(caller)

@@ -18,6 +18,7 @@ type Network struct {
 	mu      sync.Mutex // also guards the hosts and their connections
 	hosts   map[string]*Host
 	cut     map[way]bool
+	walls   map[way]bool // see Firewall
 	delay   time.Duration
 	rates   map[string]int // see Narrow
 	refused string
@@ -29,7 +30,10 @@ type way struct{ from, to string }
 
 // New returns a network without hosts.
 func New() *Network {
-	return &Network{hosts: map[string]*Host{}, cut: map[way]bool{}, rates: map[string]int{}, open: map[*conn]bool{}}
+	return &Network{
+		hosts: map[string]*Host{}, cut: map[way]bool{}, walls: map[way]bool{},
+		rates: map[string]int{}, open: map[*conn]bool{},
+	}
 }
 
 // change calls do under the lock, and then has every reader look again.
@@ -45,8 +49,16 @@ func (n *Network) change(do func()) {
 // Cut holds back what one host sends to another.
 func (n *Network) Cut(from, to string) { n.change(func() { n.cut[way{from, to}] = true }) }
 
-// Heal ends a Cut.
-func (n *Network) Heal(from, to string) { n.change(func() { delete(n.cut, way{from, to}) }) }
+// Firewall keeps one host from dialling another. The connections that the other host dials still work.
+func (n *Network) Firewall(from, to string) { n.change(func() { n.walls[way{from, to}] = true }) }
+
+// Heal ends a Cut and a Firewall.
+func (n *Network) Heal(from, to string) {
+	n.change(func() {
+		delete(n.cut, way{from, to})
+		delete(n.walls, way{from, to})
+	})
+}
 
 // Delay sets how long bytes travel.
 func (n *Network) Delay(d time.Duration) { n.change(func() { n.delay = d }) }
@@ -102,7 +114,7 @@ func (h *Host) Dial(ctx context.Context, address string) (net.Conn, error) {
 	for cut := true; cut; {
 		h.n.mu.Lock()
 		pause := 2 * h.n.delay
-		cut = h.n.cut[way{h.name, name}] || h.n.cut[way{name, h.name}]
+		cut = h.n.cut[way{h.name, name}] || h.n.cut[way{name, h.name}] || h.n.walls[way{h.name, name}]
 		h.n.mu.Unlock()
 		if cut {
 			pause = time.Second
