@@ -14,7 +14,7 @@ import (
 // The API's status codes do not tell the two apart.
 var ailments = []string{
 	"etcdserver: corrupt cluster", "etcdserver: no leader", "etcdserver: request timed out",
-	"etcdserver: this member is ", "writes are refused",
+	"etcdserver: this member is ", "writes are refused", "database space exceeded",
 }
 
 // ailmentWithin is how many bytes of a response are searched for those texts.
@@ -24,24 +24,44 @@ func namesAilment(message string) bool {
 	return slices.ContainsFunc(ailments, func(text string) bool { return strings.Contains(message, text) })
 }
 
-// isRefusal reports whether a response guarantees that the request was not applied, and may succeed at
-// another member.
-func isRefusal(r *http.Request, resp *http.Response) bool {
+// ownRefusals are the beginnings of the bodies with which a member refuses a v2 request.
+var ownRefusals = []string{`{"errorCode":300,`, `{"message":"etcdserver: `}
+
+func isUnavailableV2(r *http.Request, resp *http.Response) bool {
 	return resp.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(r.URL.Path, "/v2/")
 }
 
-// showsAilment reports whether later requests should go to another member. The body can still be read whole.
-func showsAilment(resp *http.Response) bool {
+// isRefusal reports whether a response guarantees that the request has changed nothing, and may succeed at
+// another member. For a write, only the member's own words do: a gateway in front of the member also
+// says 503 when it has lost the response.
+func isRefusal(r *http.Request, resp *http.Response) bool {
+	if !isUnavailableV2(r, resp) {
+		return false
+	}
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		return true
+	}
+	head := peek(resp)
+	return slices.ContainsFunc(ownRefusals, func(text string) bool { return strings.HasPrefix(head, text) })
+}
+
+// showsAilment reports whether later requests should go to another member.
+func showsAilment(r *http.Request, resp *http.Response) bool {
 	if resp.StatusCode != http.StatusServiceUnavailable && resp.StatusCode != http.StatusTooManyRequests {
 		return resp.StatusCode == http.StatusInternalServerError
 	}
+	return isUnavailableV2(r, resp) || namesAilment(peek(resp))
+}
+
+// peek returns the beginning of a body, which can still be read whole.
+func peek(resp *http.Response) string {
 	body := bufio.NewReaderSize(resp.Body, ailmentWithin)
 	resp.Body = struct {
 		io.Reader
 		io.Closer
 	}{body, resp.Body}
 	head, _ := body.Peek(ailmentWithin) // the body may be shorter
-	return namesAilment(string(head))
+	return string(head)
 }
 
 // keepBody reads a small body of the v2 API into memory, so that the request can be sent again after

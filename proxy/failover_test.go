@@ -14,9 +14,40 @@ import (
 
 const refusal = `{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: corrupt cluster: this"}`
 
-func refuses(c net.Conn, _ *http.Request) bool {
-	_, err := fmt.Fprintf(c, "HTTP/1.1 503 Unavailable\r\nContent-Length: %d\r\n\r\n%s", len(refusal), refusal)
-	return err == nil
+var refuses = responds(503, refusal)
+
+func responds(status int, body string) func(net.Conn, *http.Request) bool {
+	return func(c net.Conn, _ *http.Request) bool {
+		_, err := fmt.Fprintf(c, "HTTP/1.1 %d Refused\r\nContent-Length: %d\r\n\r\n%s", status, len(body), body)
+		return err == nil
+	}
+}
+
+// A gateway in front of a member also says 503 when it has lost the member's response.
+func TestWriteInDoubtIsNotRepeated(t *testing.T) {
+	for _, c := range []struct {
+		path   string
+		status int
+		body   string
+	}{
+		{"/v2/keys/a", 503, "upstream connect error or disconnect/reset before headers"},
+		{"/v2/keys/a", 503, `{"message":"Service Unavailable"}`},
+		{"/v2/txn", 503, ""},
+		{"/v3/kv/put", 429, `{"error":"etcdserver: mvcc: database space exceeded","code":8}`},
+	} {
+		first, second := newBackend(t, responds(c.status, c.body)), newBackend(t, ok)
+		_, port := start(t, nil, first.url, second.url)
+		if status, text := send(t, "POST", port+c.path, "value=1"); status != c.status || text != c.body {
+			t.Errorf("%+v: the client has got %d %s", c, status, text)
+		}
+		if _, text := send(t, "POST", port+c.path, "value=2"); text != "ok" || len(second.seen()) != 1 {
+			t.Errorf("%+v: the next write has got %s, and the second member %v", c, text, second.seen())
+		}
+	}
+	_, port := start(t, nil, newBackend(t, responds(503, "")).url, newBackend(t, ok).url)
+	if _, text := send(t, "GET", port+"/v2/keys/a", ""); text != "ok" {
+		t.Errorf("a read was not repeated: %s", text)
+	}
 }
 
 func TestRefusingMemberIsAvoided(t *testing.T) {

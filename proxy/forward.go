@@ -108,7 +108,7 @@ func (p *Proxy) tryInTurn(r *http.Request) (*http.Response, error) {
 			continue
 		}
 		if err == nil {
-			if showsAilment(resp) {
+			if showsAilment(r, resp) {
 				p.endpoints.putLast(e)
 			}
 			return resp, nil
