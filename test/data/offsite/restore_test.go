@@ -84,7 +84,10 @@ func TestEveryDiskIsLost(t *testing.T) {
 	for _, m := range all {
 		must.Succeed(t, os.RemoveAll(m.Dir))
 	}
-	c.StartAll(b.Flags("--restore=latest", "--initial-cluster-state=existing")...)
+	for _, m := range all { // a member that was added later has no token, or another one
+		m.Launch(b.Flags("--restore=latest", "--initial-cluster-state=existing", "--initial-cluster-token="+m.Name)...)
+	}
+	c.AwaitReady(all...)
 	for _, s := range all {
 		got, err := content.Connect(t, s.Endpoint).Get(server.Context(t), "/shared/", clientv3.WithPrefix())
 		must.Succeed(t, err)

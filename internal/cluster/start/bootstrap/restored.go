@@ -33,6 +33,9 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 		r := backup.Restore{
 			File: file, DataDir: cfg.DataDir, WALDir: cfg.WALDir, Name: cfg.Name, Members: cfg.InitialCluster, Token: cfg.Token,
 		}
+		if cfg.Offsite.Restore != "" {
+			r.Token = "" // a member that was added later has none, and the raised index already changes the IDs
+		}
 		if err := r.Run(); err != nil {
 			return errors.Join(raft.ErrDataDir, err)
 		}
