@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pando/internal/ports/ability"
 	"pando/urls"
 )
 
@@ -32,6 +33,11 @@ type clusterServer struct {
 
 // MemberList implements pb.ClusterServer, as the other methods do.
 func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
+	if starting, ok := c.member.(ability.FailoverServer); ok {
+		if err := starting.AwaitMemberList(ctx); err != nil {
+			return nil, asStatus(err)
+		}
+	}
 	if r.Linearizable {
 		if err := c.member.BarrierV3(ctx); err != nil {
 			return nil, asStatus(err)

@@ -64,6 +64,19 @@ func TestMemberThatIsFarBehindSendsClientsAway(t *testing.T) {
 	})
 }
 
+func TestJoinerShowsNoEmptyMemberList(t *testing.T) {
+	run(t, usual(1), func(c *cluster) {
+		first, added := c.members[0], c.newMember()
+		first.setTimers() // with v3 in use, a joiner gets a snapshot
+		c.leaveBehind(30)
+		first.insist("POST", "/v2/members", added.record(), "peerURL")
+		c.enlist(added)
+		c.narrow(slowRate/10, added)
+		added.start()
+		added.responds("curl", "POST", "/v3/cluster/member/list", response{status: 503, waited: true})
+	})
+}
+
 // The first member has run for long when the others come. That is no reason to refuse its clients.
 func TestLateElectionFailsNoRequest(t *testing.T) {
 	run(t, usual(3), func(c *cluster) {
@@ -71,6 +84,7 @@ func TestLateElectionFailsNoRequest(t *testing.T) {
 		c.foundAgain(first)
 		c.pass(20)
 		first.responds("Patroni/3.0", "GET", "/v2/members", response{status: 200})
+		first.responds("Patroni/3.0", "POST", "/v3/cluster/member/list", response{status: 200})
 		first.responds("Patroni/3.0", "PUT", "/v2/keys/k", response{status: 500, waited: true})
 		c.heal(c.members...)
 		c.await("a write", func() error {
