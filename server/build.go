@@ -353,12 +353,11 @@ func (p *parts) buildFeatures() {
 
 	p.status = status.New(status.Sources{
 		Member: m, Links: p.links, Peers: p.peers, Gate: p.gate, Guard: p.guard, Checker: p.checker,
-		Backups: backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
+		EarlierCluster: p.lookout.EarlierCluster,
+		Backups:        backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
 		Ports: p.ports, Files: scrubber.Findings, Budget: p.budget,
 	})
-	if cfg.AvoidLeadership {
-		p.run(sites.NewAvoider(m, p.status).Run)
-	}
+	p.run(sites.NewAvoider(m, p.status).Run)
 }
 
 // buildRepairs lets other members be repaired and, with --repair, this one.

@@ -56,6 +56,7 @@ type Member struct {
 	ruleTurn      chan struct{}   // holds a token while an overtaken change of the rules is proposed again
 	observer      observer
 	noQuorum      atomic.Pointer[string] // see SetNoQuorum
+	keepsClients  atomic.Bool            // see SetKeepsClients
 	lockout       lockout
 	lockoutEtcd2  lockout
 	collector     collectorPause

@@ -19,9 +19,13 @@ func (m *Member) follows() bool {
 	return st.Leader != 0 && st.Leader != st.MemberID
 }
 
-// sick reports whether the member refuses some or all requests, for a reason of its own.
-func (m *Member) sick() bool {
-	return !wait.Closed(m.open) || m.Status().DiskFull || m.Verdict.Refusal() != nil
+// OutOfRoom reports whether the member refuses some or all writes because of its own disk.
+func (m *Member) OutOfRoom() bool { return m.Status().DiskFull || m.Database().Space().DiskShort() }
+
+// CutOff reports whether writes wait at this member, because it has no leader that hears a quorum.
+func (m *Member) CutOff() bool {
+	st := m.Status()
+	return st.Leader == 0 || st.OutOfTouch
 }
 
 // Healthy reports whether writes can be expected to succeed now.
@@ -61,9 +65,20 @@ func (m *Member) CatchingUp() bool {
 }
 
 // SendsElsewhere reports whether a client that this member refuses should try another member.
+// A leader that is out of room says so while it hands over. If no voter has more room, the leader keeps
+// its clients, so that they do not go from member to member for ever.
 func (m *Member) SendsElsewhere() bool {
-	return m.CatchingUp() || (m.follows() && (m.sick() || m.Database().Paused() != nil))
+	switch {
+	case m.CatchingUp():
+		return true
+	case m.follows():
+		return !wait.Closed(m.open) || m.Verdict.Refusal() != nil || m.OutOfRoom()
+	}
+	return m.OutOfRoom() && len(m.Voters()) > 1 && !m.keepsClients.Load()
 }
+
+// SetKeepsClients says that this member is out of room, and has found no successor to hand over to.
+func (m *Member) SetKeepsClients(stays bool) { m.keepsClients.Store(stays) }
 
 // FarBehind reports whether the member has been catching up for so long that requests no longer wait.
 // The time counts from the first leader, so neither a short restart nor a late election fails a request.

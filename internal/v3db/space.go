@@ -2,6 +2,7 @@ package v3db
 
 import (
 	"fmt"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,7 +30,21 @@ type Space struct {
 	proposedMu sync.Mutex // the apply goroutine takes it, too
 	proposed   cost       // of this member's proposals that have not ended
 
-	alarm atomic.Int32 // a NoSpace
+	alarm       atomic.Int32              // a NoSpace
+	diskRefused atomic.Pointer[time.Time] // when the disk last had no room for an entry
+}
+
+// refusalMemory is how long a disk counts as short after it had no room for an entry.
+const refusalMemory = 5 * time.Second
+
+// DiskShort reports whether puts are refused because of this member's disk, and not because of the
+// quota, which holds at every member. It never waits for the file.
+func (p *Space) DiskShort() bool {
+	refused := p.diskRefused.Load()
+	if p.disk.Paused() != nil || (refused != nil && time.Since(*refused) < refusalMemory) {
+		return true
+	}
+	return p.file.IsOpen() && room.Free(filepath.Dir(p.file.path)) < room.LeftByPuts
 }
 
 // reserve keeps room for an entry, if there is some. Entries that make room go on for as
@@ -75,6 +90,7 @@ func (p *Space) shortage(need cost) string {
 	if need.values == 0 && size > 0 && spareOf(b, disk) >= fewSpare && fits(b, disk, all.plus(p.disk.unsaved.get(b))) {
 		return ""
 	}
+	p.diskRefused.Store(new(time.Now()))
 	return fmt.Sprintf("the disk of %s has %d MiB free, and %d are needed: make room there", p.file.path, disk.Free>>20, wanted>>20)
 }
 

@@ -29,6 +29,7 @@ type ward struct {
 	ca      string
 	index   uint64 // of the last write to /known
 	writes  int
+	onlyV3  bool // of the current ailment
 }
 
 // caller is a row of the table in docs/reference/clients.md.
@@ -55,10 +56,13 @@ func TestOneSickMember(t *testing.T) {
 				w.CheckStatus(nil)
 				w.index = w.MustPut("/known", "known").Node.ModifiedIndex
 				ailment.Begin(w.Patient)
-				w.try(ailment.Name+", just begun", all[0], "write")
-				w.AwaitRefusal()
+				w.onlyV3 = ailment.OnlyV3
+				if !w.onlyV3 {
+					w.try(ailment.Name+", just begun", all[0], "write")
+					w.AwaitRefusal()
+				}
 				w.CheckStatus(func() error {
-					_, err := w.Put("/probe", "1")
+					_, err := w.Put("/shared/probe", "1")
 					return err
 				})
 				for _, c := range all {
@@ -69,8 +73,25 @@ func TestOneSickMember(t *testing.T) {
 	}
 }
 
+// If no member has room, python-etcd has to get the refusal, and must not go from member to member for ever.
+func TestAllDisksAreFilled(t *testing.T) {
+	t.Parallel()
+	w := newWard(t, "http")
+	w.MustPut("/shared/old", "1")
+	for _, m := range w.Cluster.Members() {
+		sick.Patient{Member: m, T: t, Cluster: w.Cluster}.FillDisk()
+	}
+	python := w.program("/usr/bin/python3", "python/failover.py", "python-etcd")
+	out, _ := w.run(python("write", "/shared/new"))
+	if !strings.Contains(out, "database space exceeded") {
+		t.Errorf("python-etcd has not got the refusal: %s", out)
+	}
+	w.MustPut("/unshared", "1")
+	server.Pando(t, "--endpoints", w.Endpoint, "rm", "/shared/old")
+}
+
 func newWard(t *testing.T, scheme string) *ward {
-	c := cluster.New(t, cluster.Options{Size: 3, Faults: true, Insist: true})
+	c := sick.NewCluster(t)
 	authority := certs.NewAuthority(t, "ward")
 	pair := authority.Sign(t, certs.Leaf{})
 	w := &ward{healthy: c.Members()[1], scheme: scheme, ca: authority.File}
@@ -88,25 +109,36 @@ func newWard(t *testing.T, scheme string) *ward {
 	}
 	c.AwaitReady(c.Members()...)
 	server.RealEtcdctl(t, "3", "--endpoints", w.Endpoint, "put", "/known", "known")
+	server.Pando(t, "--endpoints", w.Endpoint, "--no-sync", "share", "/shared")
 	return w
 }
 
-func (w *ward) clients() []caller {
-	program := func(words ...string) func(string, string) []string {
-		return func(operation, key string) []string {
-			return slices.Concat(words, []string{operation, key, fmt.Sprint(w.index), w.ca}, w.urls)
-		}
+func (w *ward) program(words ...string) func(string, string) []string {
+	return func(operation, key string) []string {
+		return slices.Concat(words, []string{operation, key, fmt.Sprint(w.index), w.ca}, w.urls)
 	}
+}
+
+func (w *ward) run(words []string) (string, error) {
+	ctx, cancel := context.WithTimeout(w.T.Context(), server.Patience)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, words[0], words[1:]...).CombinedOutput()
+	return string(out), err
+}
+
+func (w *ward) clients() []caller {
+	notByGRPC := []string{"filled follower", "filled leader", "full log", "quarantined"}
 	const python, script = "/usr/bin/python3", "python/failover.py"
 	return []caller{
 		{name: "pando", tries: 1, command: w.ctl(server.Build(w.T))},
-		{name: "Patroni, etcd", tries: 1, command: program(python, script, "patroni-etcd")},
-		{name: "Patroni, etcd3", tries: 1, v3: true, command: program(python, script, "patroni-etcd3")},
-		{name: "python-etcd", tries: 1, command: program(python, script, "python-etcd")},
-		{name: "Go client/v2", tries: 6, command: program(goProgram(w.T, "failover"))},
-		{name: "node-etcd", tries: 2, command: program("node", "node/failover.js")},
+		{name: "Patroni, etcd", tries: 1, command: w.program(python, script, "patroni-etcd")},
+		{name: "Patroni, etcd3", tries: 1, v3: true, command: w.program(python, script, "patroni-etcd3")},
+		{name: "python-etcd", tries: 1, command: w.program(python, script, "python-etcd")},
+		{name: "Go client/v2", tries: 6, command: w.program(goProgram(w.T, "failover"))},
+		{name: "node-etcd", tries: 2, command: w.program("node", "node/failover.js")},
 		{name: "etcdctl v2", tries: 6, command: w.ctl("env", "ETCDCTL_API=2", "etcdctl")},
-		{name: "etcdctl v3", tries: 6, v3: true, command: w.etcdctl3, failsWrites: []string{"full disk", "quarantined"}},
+		{name: "etcdctl v3", tries: 6, v3: true, command: w.etcdctl3, failsWrites: notByGRPC},
+		{name: "pando --v3", tries: 1, v3: true, command: w.ctl(server.Build(w.T), "--v3"), failsWrites: []string{"quarantined"}},
 		{name: "--proxy on", tries: 1, command: w.curl(w.startProxy())},
 		{name: "nginx", tries: 3, command: w.curl(w.startNginx())},
 	}
@@ -116,6 +148,9 @@ func (w *ward) tryAll(ailment string, c caller) {
 	for range c.tries {
 		if !slices.Contains(c.failsWrites, ailment) {
 			w.try(ailment, c, "write")
+		}
+		if w.onlyV3 { // the member serves reads as ever
+			continue
 		}
 		w.try(ailment, c, "read")
 		if !c.v3 {
@@ -131,11 +166,11 @@ func (w *ward) try(ailment string, c caller, operation string) {
 		w.writes++
 		key, want = fmt.Sprint("/written", w.writes), ""
 	}
-	ctx, cancel := context.WithTimeout(w.T.Context(), server.Patience)
-	defer cancel()
-	words := c.command(operation, key)
-	out, err := exec.CommandContext(ctx, words[0], words[1:]...).CombinedOutput()
-	if err != nil || !strings.Contains(strings.ReplaceAll(string(out), key, ""), want) {
+	if w.onlyV3 {
+		key = "/shared" + key
+	}
+	out, err := w.run(c.command(operation, key))
+	if err != nil || !strings.Contains(strings.ReplaceAll(out, key, ""), want) {
 		w.T.Errorf("%s: %s: the %s has failed: %v\n%s", ailment, c.name, operation, err, out)
 		return
 	}

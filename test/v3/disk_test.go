@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -22,24 +21,6 @@ import (
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
-
-// fill uses up the disk of a directory, and returns the file that does it.
-func fill(t *testing.T, dir string) string {
-	t.Helper()
-	f, err := os.Create(filepath.Join(dir, "fill"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	for block := make([]byte, 1<<20); len(block) > 0; {
-		if _, err := f.Write(block); errors.Is(err, syscall.ENOSPC) {
-			block = block[:len(block)/2]
-		} else if err != nil {
-			t.Fatal(err)
-		}
-	}
-	return f.Name()
-}
 
 // TestFullDisk: when something else fills the disk, puts are refused, what makes room goes on, and the server lives.
 func TestFullDisk(t *testing.T) {
@@ -62,7 +43,7 @@ func TestFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	filler := fill(t, dir)
+	filler := server.FillDisk(t, dir)
 	server.Until(t, "a put fails", func() bool { // the server looks at the disk now and then
 		_, err = c.Put(ctx, "a", "1")
 		return err != nil
@@ -109,7 +90,7 @@ func TestFullDiskCostsOneMember(t *testing.T) {
 	if _, err := client.Put(ctx, "k", "1"); err != nil {
 		t.Fatal(err)
 	}
-	filler := fill(t, dir)
+	filler := server.FillDisk(t, dir)
 	for i := range 200 { // more than the log of the full member has room for
 		if _, err := client.Put(ctx, fmt.Sprint("k", i%20), strings.Repeat("x", 256<<10)); err != nil {
 			t.Fatalf("put %d: %v", i, err)
@@ -138,7 +119,7 @@ func TestSmallRequestsThatWriteMuch(t *testing.T) {
 		}
 		again = append(again, clientv3.OpPut(key, "", clientv3.WithIgnoreValue()))
 	}
-	filler := fill(t, dir)
+	filler := server.FillDisk(t, dir)
 	putUntil := func(want error) { // the server looks at the disk now and then
 		server.Until(t, fmt.Sprint("a put gives ", want), func() bool {
 			_, err := c.Put(ctx, "a", "1")
@@ -193,7 +174,7 @@ func TestPausedLeaderHandsOver(t *testing.T) {
 	}
 	put(own)
 	c.MoveLeader(full)
-	filler := fill(t, dir)
+	filler := server.FillDisk(t, dir)
 	for range 30 {
 		put(client)
 	}

@@ -201,9 +201,11 @@ func (c *Conn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method stri
 	return stream, err
 }
 
-// each tries one endpoint after the other until one has answered.
+// each tries one endpoint after the other until one has answered. A refusal for lack of room counts
+// only if no other endpoint answers, because the cause may be that member's own disk.
 func (c *Conn) each(ctx context.Context, try func(*link) error) error {
 	var failures []error
+	var noRoom error
 	for _, e := range c.list() {
 		if err := e.spare.Admit(ctx); err != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -221,12 +223,19 @@ func (c *Conn) each(ctx context.Context, try func(*link) error) error {
 		if err != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+		if lacksRoom(err) {
+			noRoom = err
+			continue
+		}
 		if !ok {
 			c.prefer(e)
 			return err
 		}
 		e.spare.Failed()
 		failures = append(failures, err)
+	}
+	if noRoom != nil {
+		return noRoom
 	}
 	return &client.UnavailableError{Failures: failures}
 }

@@ -85,6 +85,12 @@ func declined(err error) bool {
 	return err.Error() == status.Convert(rpctypes.ErrGRPCNotSupportedForLearner).Message()
 }
 
+// lacksRoom reports whether a member has refused a write because its database or its log is full.
+func lacksRoom(err error) bool {
+	r, ok := errors.AsType[*refusal](err)
+	return ok && (r.Is(rpctypes.ErrNoSpace) || strings.Contains(r.message, "writes are refused"))
+}
+
 // StreamError is an error of a stream in the form that calls have.
 func StreamError(err error) error {
 	if _, ok := status.FromError(err); !ok {
@@ -108,7 +114,7 @@ func Refused(err error) bool {
 // TooLarge reports whether a smaller request, or one for a smaller answer, may succeed.
 func TooLarge(err error) bool {
 	r, ok := errors.AsType[*refusal](err)
-	return ok && !r.Is(rpctypes.ErrNoSpace) &&
+	return ok && !lacksRoom(r) &&
 		(r.code == codes.ResourceExhausted || r.Is(rpctypes.ErrRequestTooLarge) || r.Is(rpctypes.ErrTooManyOps))
 }
 

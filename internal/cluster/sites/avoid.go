@@ -7,7 +7,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/store"
 )
@@ -22,13 +21,14 @@ const (
 	longestPause = 5 * time.Minute
 )
 
-// Avoider hands the leadership to another voter whenever this member has it.
+// Avoider hands the leadership to another voter if this member has --avoid-leadership, or is out of room.
 type Avoider struct {
 	member *member.Member
 	health Health
 	// offers has the voters that were offered the leadership and have not led since. It outlasts a
 	// term, because a failed offer may cause an election that this member wins again.
-	offers map[uint64]offer
+	offers    map[uint64]offer
+	explained bool // the log says why this member still leads
 }
 
 type offer struct {
@@ -43,54 +43,69 @@ func NewAvoider(m *member.Member, health Health) *Avoider {
 
 // Run returns when ctx ends.
 func (a *Avoider) Run(ctx context.Context) {
-	for {
-		leader, changed := a.member.WatchLeader()
-		delete(a.offers, leader)
-		if leader == a.member.MemberID() {
-			a.handOver(ctx, changed)
-		}
-		if !wait.For(ctx, changed) {
-			return
-		}
-	}
-}
-
-// handOver looks for a successor until this member's leadership has ended, or ctx ends.
-func (a *Avoider) handOver(ctx context.Context, ended <-chan struct{}) {
 	m := a.member
-	_, goal := followers(ctx, m)
-	explained := false
 	for pause := lookEvery; ; {
+		leader, changed := m.WatchLeader()
+		delete(a.offers, leader)
+		goal := m.Status().Applied
 		select {
 		case <-time.After(pause):
-		case <-ended:
-			return
+		case <-changed:
+			a.explained, pause = false, lookEvery
+			m.SetKeepsClients(false)
+			continue
 		case <-ctx.Done():
 			return
 		}
-		candidates, commit := followers(ctx, m)
-		candidates = slices.DeleteFunc(candidates, func(f follower) bool {
-			last := a.offers[f.ID]
-			return f.AvoidsLeadership || f.stored < goal || time.Since(last.at) < last.pause
-		})
-		successor, found := firstFit(ctx, a.health, candidates, goal)
-		goal, pause = max(goal, commit), lookEvery
-		if found {
-			a.offer(ctx, successor)
+		pause = lookEvery
+		offered := a.handOver(ctx, goal)
+		if offered {
 			pause += m.Config.Election // raft gives the offer up by then, and writes continue
-		} else if !explained && len(m.Voters()) > 1 {
-			explained = true
-			m.Log.Info("this member leads despite --avoid-leadership, until a voter without that flag " +
-				"is healthy and has caught up")
 		}
+		m.SetKeepsClients(!offered && m.OutOfRoom())
 	}
 }
 
+// reason says why this member should hand over now, or returns "". Package raft itself hands over
+// when the log is full.
+func (a *Avoider) reason() string {
+	switch m := a.member; {
+	case m.Leader() != m.MemberID() || len(m.Voters()) == 1 || m.Status().DiskFull:
+		return ""
+	case m.OutOfRoom():
+		return "a nearly full disk"
+	case m.Config.AvoidLeadership:
+		return "--avoid-leadership"
+	}
+	return ""
+}
+
+// handOver offers the leadership to a fit voter that has applied an entry, and reports whether it has found one.
+func (a *Avoider) handOver(ctx context.Context, goal uint64) bool {
+	why := a.reason()
+	if why == "" {
+		return false
+	}
+	candidates := slices.DeleteFunc(followers(ctx, a.member), func(f follower) bool {
+		last := a.offers[f.ID]
+		unwilling := f.AvoidsLeadership && !a.member.OutOfRoom()
+		return unwilling || f.stored < goal || time.Since(last.at) < last.pause
+	})
+	successor, found := firstFit(ctx, a.health, candidates, goal)
+	if found {
+		a.offer(ctx, successor, why)
+	} else if !a.explained {
+		a.explained = true
+		a.member.Log.Info("this member leads despite " + why + ", until a better voter is healthy and has caught up")
+	}
+	return found
+}
+
 // offer begins a handover, as move-leader does. Run sees whether the voter takes over.
-func (a *Avoider) offer(ctx context.Context, to store.Member) {
+func (a *Avoider) offer(ctx context.Context, to store.Member, why string) {
 	m := a.member
 	a.offers[to.ID] = offer{time.Now(), min(max(2*a.offers[to.ID].pause, firstPause), longestPause)}
-	m.Log.Info("handing the leadership over, because of --avoid-leadership", zap.String("to", to.Name))
+	m.Log.Info("handing the leadership over, because of "+why, zap.String("to", to.Name))
 	// MoveLeader repeats an offer that has timed out, which would hold up writes again.
 	ctx, cancel := context.WithTimeout(ctx, m.Config.Election/2)
 	defer cancel()

@@ -32,8 +32,7 @@ func Successor(ctx context.Context, m *member.Member, health Health) uint64 {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askBeforeStop)
 	defer cancel()
-	candidates, _ := followers(ctx, m)
-	successor, _ := firstFit(ctx, health, candidates, 0)
+	successor, _ := firstFit(ctx, health, followers(ctx, m), 0)
 	return successor.ID
 }
 
@@ -43,12 +42,12 @@ type follower struct {
 	stored uint64 // the index of its last entry
 }
 
-// followers returns the leader's commit index and its followers, longest log first. Those with
+// followers returns the leader's followers, longest log first. Those with
 // --avoid-leadership come after all others. A member that does not lead has no followers.
-func followers(ctx context.Context, m *member.Member) (found []follower, commit uint64) {
+func followers(ctx context.Context, m *member.Member) []follower {
 	engine, err := m.Engine(ctx)
 	if err != nil { // the member is stopping
-		return nil, 0
+		return nil
 	}
 	var willing, avoiding []follower
 	for _, record := range m.View().Members() {
@@ -64,7 +63,7 @@ func followers(ctx context.Context, m *member.Member) (found []follower, commit 
 	longestFirst := func(a, b follower) int { return cmp.Compare(b.stored, a.stored) }
 	slices.SortStableFunc(willing, longestFirst)
 	slices.SortStableFunc(avoiding, longestFirst)
-	return append(willing, avoiding...), engine.GetCommit()
+	return append(willing, avoiding...)
 }
 
 // firstFit asks all candidates at once, and returns the first that has applied an entry and is fit to lead.

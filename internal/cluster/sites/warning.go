@@ -2,7 +2,7 @@
 // of an election. Package voters spreads the votes over the sites.
 //
 //	warning.go    a warning while the loss of one site would cost the quorum
-//	avoid.go      a member with --avoid-leadership hands the leadership on
+//	avoid.go      a member with --avoid-leadership or a short disk hands the leadership on
 //	successor.go  which voter gets the leadership, also when the leader stops
 package sites
 

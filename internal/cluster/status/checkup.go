@@ -44,6 +44,7 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	now.DiskStuck = r.Member.Status().DiskStuck
 	now.FilesMissing, now.FilesDamaged = r.Files()
 	now.Migrating = r.Member.Compat.Migrating()
+	now.EarlierCluster, now.NamesOnlyItself = r.EarlierCluster(), r.namesOnlyItself()
 	now.AtLimit = r.reachedLimit()
 	if wait.Closed(r.Member.Guarded()) {
 		now.OpenClientPort, now.OpenPeerPort = r.Ports.Unguarded()
@@ -57,6 +58,13 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 		}
 	}
 	return now
+}
+
+// namesOnlyItself reports whether this member has peers, but would found a cluster of one on an empty disk.
+func (r *Reporter) namesOnlyItself() bool {
+	cfg := r.Member.Config
+	findsOthers := cfg.SelfManaged() || cfg.JoinExisting || cfg.Discovery.URL+cfg.Discovery.SRV != ""
+	return !findsOthers && len(cfg.InitialCluster) == 1 && len(r.Member.View().Members()) > 1
 }
 
 // reachedLimit returns what clients cannot open any more of, or "".

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pando/internal/cluster/compat"
+	"pando/internal/cluster/status/overview"
+	"pando/internal/host/room"
 	"pando/internal/host/wait"
 	"pando/store"
 )
@@ -22,7 +24,7 @@ func (r *Reporter) unfitToLead() bool {
 			reached++
 		}
 	}
-	return reached <= len(voters)/2 || time.Since(st.DiskHung) < hungDiskMemory || r.Member.Stopping()
+	return reached <= len(voters)/2 || time.Since(st.DiskHung) < hungDiskMemory || r.Member.Stopping() || r.Member.OutOfRoom()
 }
 
 // FitToLead implements sites.Health. An etcd cannot be asked, and counts as fit while it is connected.
@@ -36,5 +38,16 @@ func (r *Reporter) FitToLead(ctx context.Context, m store.Member, applied uint64
 		return false
 	}
 	slowDisk := s.Sync > r.Member.Config.Election.Seconds()
-	return !s.UnfitToLead && !s.Quarantined && !s.DiskFull && !slowDisk
+	return !s.UnfitToLead && !s.Quarantined && !s.DiskFull && !slowDisk && r.hasMoreRoom(s)
+}
+
+// hasMoreRoom reports whether another member could take the writes that this member refuses for lack of
+// room, if it refuses any. So the leadership never goes back and forth between short disks.
+func (r *Reporter) hasMoreRoom(other *overview.Status) bool {
+	if !r.Member.OutOfRoom() || other.DiskFree == nil {
+		return true
+	}
+	const margin = 1 << 20 // members may share one disk
+	own := room.Free(r.Member.Config.DataDir, r.Member.Config.WALDir)
+	return *other.DiskFree > max(own, room.LeftByPuts)+margin
 }

@@ -51,6 +51,8 @@ type Sources struct {
 	Ports    Ports
 	Budget   *budget.Budget
 	Files    func() (missing, damaged bool)
+	// EarlierCluster is rollcall.Lookout.EarlierCluster.
+	EarlierCluster func() string
 }
 
 // Ports know what keeps clients out, and what lets strangers in.

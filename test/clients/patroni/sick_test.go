@@ -22,7 +22,8 @@ func TestPatroniKeepsItsPrimaryBesideASickMember(t *testing.T) {
 	for _, mode := range []string{"etcd", "etcd3"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			pandos := cluster.Start(t, cluster.Options{Size: 3, Faults: true, Insist: true})
+			pandos := sick.NewCluster(t)
+			pandos.StartAll()
 			d := newDatabase(t, pandos, v2{t, pandos}, 1)
 			d.members[0].API = mode
 			d.members[0].configure()
@@ -30,7 +31,7 @@ func TestPatroniKeepsItsPrimaryBesideASickMember(t *testing.T) {
 			d.await("a TTL that outlasts each freeze", func() error { return d.leader.setTTL(10 * time.Minute) })
 			d.awaitCycles(2)
 			for i, ailment := range sick.Ailments {
-				patient := sick.Patient{Member: d.pandoInUse(), T: t, Cluster: pandos}
+				patient := sick.Patient{Member: d.pandoUsedBy(d.leader), T: t, Cluster: pandos}
 				d.leader.whileFrozen(func() { ailment.Begin(patient) }) // or Patroni leaves during the restart
 				d.step(ailment.Name, func() { d.awaitCycles(3) })
 				d.record(ailment.Name)
@@ -38,6 +39,36 @@ func TestPatroniKeepsItsPrimaryBesideASickMember(t *testing.T) {
 					patient.Recover()
 				}
 			}
+		})
+	}
+}
+
+// TestPatroniFailsOverBesideAFilledDisk fills the disk of the Pando that the primary uses, and then the disk of the
+// Pando that the replica uses. Patroni's keys are in the v3 database, which is the first to refuse writes.
+func TestPatroniFailsOverBesideAFilledDisk(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"etcd", "etcd3"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			pandos := sick.NewCluster(t)
+			pandos.StartAll()
+			d := newDatabase(t, pandos, v2{t, pandos}, 2)
+			d.pando("share", "/service")
+			for _, m := range d.members {
+				m.API = mode
+				m.configure()
+			}
+			d.step("bootstrap", d.bootstrap)
+			patient := sick.Patient{Member: d.pandoUsedBy(d.leader), T: t, Cluster: pandos}
+			patient.FillLeader()
+			d.step("the primary stays", func() { d.awaitCycles(3) })
+			patient.Recover()
+
+			replica := d.without(d.leader)[0]
+			patient.Member = d.pandoUsedBy(replica)
+			d.killLeader()
+			patient.FillFollower()
+			d.step("the replica takes over", func() { d.awaitLeader(replica) })
 		})
 	}
 }
@@ -55,9 +86,9 @@ func (m *member) whileFrozen(do func()) {
 	must.Succeed(m.t, m.process.Process.Signal(syscall.SIGCONT))
 }
 
-// pandoInUse returns the member that the primary's Patroni has selected last.
-func (d *database) pandoInUse() *cluster.Member {
-	log := d.leader.log()
+// pandoUsedBy returns the member that a Patroni has selected last.
+func (d *database) pandoUsedBy(m *member) *cluster.Member {
+	log := m.log()
 	selectedAt := func(p *cluster.Member) int { return strings.LastIndex(log, "Selected new etcd server "+p.Endpoint) }
 	return slices.MaxFunc(d.pandos.Members(), func(a, b *cluster.Member) int { return selectedAt(a) - selectedAt(b) })
 }

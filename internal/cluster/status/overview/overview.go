@@ -91,6 +91,10 @@ type Status struct {
 	FilesMissing bool   `json:"filesMissing,omitempty"`
 	FilesDamaged bool   `json:"filesDamaged,omitempty"`
 	Migrating    bool   `json:"migrating,omitempty"` // the cluster still admits etcd 3
+	// EarlierCluster has the peer URLs of a member of another cluster that takes this single server for its peer.
+	EarlierCluster string `json:"earlierCluster,omitempty"`
+	// NamesOnlyItself says that its --initial-cluster lacks the other members.
+	NamesOnlyItself bool `json:"namesOnlyItself,omitempty"`
 	// AtLimit is "connections", "watchers" or "streams" while it refuses more of them.
 	AtLimit string `json:"atLimit,omitempty"`
 	// An open port has a CA, but demands no certificate.

@@ -177,6 +177,16 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		text: "A new member has not started",
 		help: "It was added for " + address + ". Start it with --initial-cluster-state existing, or remove it.",
 		page: "reference/static-cluster.md#add-a-member",
+	}, {
+		label: "two clusters", applies: s.EarlierCluster != "",
+		text: "An earlier cluster still takes " + m.called() + " for its member",
+		help: "It calls from " + s.EarlierCluster + ", and has other keys. Stop the cluster that your programs must not use, and keep its data.",
+		page: "reference/troubleshooting.md#two-clusters",
+	}, {
+		note: true, applies: s.NamesOnlyItself,
+		text: "The --initial-cluster of " + m.called() + " names only itself",
+		help: "On an empty disk it would begin a second cluster. List all members there, and add --initial-cluster-state existing.",
+		page: "reference/static-cluster.md#add-a-member",
 	}}
 }
 

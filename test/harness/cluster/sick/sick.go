@@ -1,16 +1,19 @@
 // Package sick puts one member of a cluster of three into a state in which it cannot serve, while the
-// other two stay healthy. FillDisk and Recover need a cluster with Options.Faults.
+// other two stay healthy. The full disks and Recover need a cluster from NewCluster.
 package sick
 
 import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -26,14 +29,29 @@ type Patient struct {
 type Ailment struct {
 	Name  string
 	Begin func(Patient)
+	// OnlyV3 says that the member still takes v2 writes outside shared directories.
+	OnlyV3 bool
+}
+
+// NewCluster returns three members that do not run yet. Each has a small disk of its own, which needs root.
+func NewCluster(t *testing.T) *cluster.Cluster {
+	const size = "700m" // `pando status` would call a smaller disk nearly full
+	disks := []string{server.SmallDisk(t, size), server.SmallDisk(t, size), server.SmallDisk(t, size)}
+	c := cluster.New(t, cluster.Options{Size: len(disks), Faults: true, Insist: true})
+	for i, m := range c.Members() {
+		m.Dir = filepath.Join(disks[i], "data")
+	}
+	return c
 }
 
 // Ailments can be applied in this order to one member. Nothing cures the last ailment.
 var Ailments = []Ailment{
-	{"full disk", Patient.FillDisk},
-	{"catching up", Patient.FallBehind},
-	{"blank", Patient.Rejoin},
-	{"quarantined", Patient.Quarantine},
+	{Name: "filled follower", Begin: Patient.FillFollower, OnlyV3: true},
+	{Name: "filled leader", Begin: Patient.FillLeader, OnlyV3: true},
+	{Name: "full log", Begin: Patient.FillLog},
+	{Name: "catching up", Begin: Patient.FallBehind},
+	{Name: "blank", Begin: Patient.Rejoin},
+	{Name: "quarantined", Begin: Patient.Quarantine},
 }
 
 // slowRate is a link's speed in bytes per second. A megabyte then takes longer than any test.
@@ -64,8 +82,36 @@ func (p Patient) refuses() error {
 	return nil
 }
 
-// FillDisk writes until the member's log has no room left.
+// FillDisk lets another program fill the member's disk, and waits until the member refuses v3 writes.
+// The current log file still has room.
 func (p Patient) FillDisk() {
+	server.FillDisk(p.T, filepath.Dir(p.Dir))
+	p.awaitPutV3(http.StatusTooManyRequests, "probe")
+}
+
+// FillFollower is FillDisk while another member leads.
+func (p Patient) FillFollower() {
+	p.Cluster.MoveLeader(p.Cluster.Without(p.Member)[0])
+	p.FillDisk()
+}
+
+// FillLeader is FillDisk while the member leads.
+func (p Patient) FillLeader() {
+	p.Cluster.MoveLeader(p.Member)
+	p.FillDisk()
+}
+
+// awaitPutV3 repeats a v3 write until the response has a status.
+func (p Patient) awaitPutV3(status int, value string) {
+	put := fmt.Sprintf(`{"key":"aw==","value":%q}`, base64.StdEncoding.EncodeToString([]byte(value)))
+	server.Until(p.T, fmt.Sprint("status ", status, " for a v3 write"), func() bool {
+		reply, err := p.Request(cluster.Patience, http.MethodPost, "/v3/kv/put", put)
+		return err == nil && reply.Status == status
+	})
+}
+
+// FillLog writes until the member's log has no room left.
+func (p Patient) FillLog() {
 	p.Cluster.MoveLeader(p.Cluster.Without(p.Member)[0])
 	p.Suffer(server.Faults{Full: true})
 	server.Eventually(p.T, "a full disk", func() error {
@@ -99,11 +145,7 @@ func (p Patient) launchBehind() {
 // Quarantine damages a value in the member's v3 database.
 func (p Patient) Quarantine() {
 	const value = "a precious value"
-	put := fmt.Sprintf(`{"key":"aw==","value":%q}`, base64.StdEncoding.EncodeToString([]byte(value)))
-	server.Until(p.T, "a v3 write", func() bool {
-		reply, err := p.Request(cluster.Patience, http.MethodPost, "/v3/kv/put", put)
-		return err == nil && reply.Status == http.StatusOK
-	})
+	p.awaitPutV3(http.StatusOK, value)
 	p.Stop()
 	server.Flip(p.T, p.Dir+"/member/snap/db", value)
 	p.Launch(slices.Concat(p.Args, []string{"--repair=false"})...)
@@ -113,7 +155,9 @@ func (p Patient) Quarantine() {
 
 // Recover ends the ailment, and waits until the member is healthy.
 func (p Patient) Recover() {
+	must.Succeed(p.T, os.RemoveAll(filepath.Join(filepath.Dir(p.Dir), server.Filler)))
 	p.Suffer(server.Faults{})
 	p.Cluster.Heal()
 	server.Until(p.T, "the recovery", p.Healthy)
+	p.awaitPutV3(http.StatusOK, "probe")
 }

@@ -1,0 +1,116 @@
+//go:build long
+
+package virtual
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"pando/backup"
+	"pando/internal/host/datadir"
+	"pando/test/harness/inprocess"
+)
+
+// runRefounded grows a cluster from one member, and stops it. The first member then begins again on an
+// empty disk, and accepts a write of the key "meanwhile".
+func runRefounded(t *testing.T, story func(c *cluster, first *member, others []*member)) {
+	run(t, usual(1), func(c *cluster) {
+		first := c.members[0]
+		c.grow()
+		c.pass(3) // all have the founding's mark
+		first.insist("GET", "/ui/cluster.json", "", "m1 names only itself")
+		c.emptyDisks(first)
+		first.put("meanwhile", "accepted")
+		c.pass(1)
+		story(c, first, c.without(first))
+	})
+}
+
+// givesWay expects the member to end because of its earlier cluster, and to refuse the next start by itself.
+func (m *member) givesWay() {
+	m.c.t.Helper()
+	m.c.pass(2)
+	ended := m.kill()
+	for _, other := range m.c.members {
+		inprocess.Must(m.c.t, other.kill())
+	}
+	for _, err := range []error{ended, m.tryStart()} {
+		if !strings.Contains(fmt.Sprint(err), "a member of an earlier cluster") {
+			m.c.t.Fatalf("%v has not given way: %v", m, err)
+		}
+	}
+}
+
+func TestRefoundedServerKeepsItsWritesAside(t *testing.T) {
+	runRefounded(t, func(c *cluster, first *member, others []*member) {
+		inprocess.Must(c.t, first.kill())
+		first.start() // a restart does not make it established
+		others[0].start()
+		first.givesWay()
+		first.start("--repair")
+		c.compare()
+
+		rescued := c.newMember()
+		rescued.bootstrap = []string{"--initial-cluster", rescued.name + "=" + rescued.peerURL()}
+		aside := c.t.TempDir()
+		inprocess.Must(c.t, os.Rename(filepath.Join(first.dir, datadir.SetAside), datadir.InMember(aside)))
+		inprocess.Must(c.t, (&backup.Restore{File: aside, DataDir: rescued.dir}).Run())
+		rescued.start()
+		rescued.holds("meanwhile", "accepted")
+	})
+}
+
+func TestRefoundedServerCanAbandonItsCluster(t *testing.T) {
+	runRefounded(t, func(c *cluster, first *member, others []*member) {
+		others[0].start()
+		first.givesWay()
+		first.start("--force-new-cluster")
+		first.holds("meanwhile", "accepted")
+		inprocess.Must(c.t, first.stop())
+		first.start()
+		first.holds("meanwhile", "accepted")
+	})
+}
+
+func TestAbandonedClusterStopsNoEstablishedServer(t *testing.T) {
+	for name, use := range map[string]func(*member){
+		"an hour of service": func(*member) { time.Sleep(time.Hour) },
+		"a restart after a day": func(m *member) {
+			inprocess.Must(m.c.t, m.stop())
+			time.Sleep(24 * time.Hour)
+		},
+		"a restart after many writes": func(m *member) {
+			for range 1000 {
+				m.put("busy", "1")
+			}
+			inprocess.Must(m.c.t, m.stop())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runRefounded(t, func(c *cluster, first *member, others []*member) {
+				use(first)
+				first.start("--repair")
+				c.heal(others...)
+				c.pass(5)
+				first.holds("meanwhile", "accepted")
+				first.insist("GET", "/ui/cluster.json", "", "An earlier cluster still takes m1")
+			})
+		})
+	}
+}
+
+// A new server gets the address of a dead member, whose cluster keeps calling there.
+func TestReusedAddressStopsNoNewServer(t *testing.T) {
+	run(t, usual(3), func(c *cluster) {
+		m := c.members[0]
+		m.loseDisk()
+		m.name, m.bootstrap = "other", []string{"--initial-cluster", "other=" + m.peerURL()}
+		m.start()
+		c.pass(5)
+		m.put("a", "1")
+	})
+}
