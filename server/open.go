@@ -105,7 +105,8 @@ func (p *parts) announceStart(ctx context.Context) {
 	giveUp := time.Now().Add(leaderPatience * p.cfg.Election)
 	hopeful := func() bool {
 		led := m.CatchingUp() || m.LeadsIn() != 0
-		return time.Now().Before(giveUp) || p.connecting.Load() || (led && !m.Status().DiskFull)
+		full := m.Status().DiskFull || p.links.LacksRoomForSnapshot()
+		return time.Now().Before(giveUp) || p.connecting.Load() || (led && !full)
 	}
 	for !wait.Closed(m.Opened()) && hopeful() {
 		select {
@@ -122,6 +123,8 @@ func (p *parts) announceStart(ctx context.Context) {
 func (p *parts) whyNotReady() string {
 	status := p.member.Status()
 	switch {
+	case p.links.LacksRoomForSnapshot():
+		return "its disk has no room for the leader's snapshot. Free some space, and it continues by itself"
 	case status.Leader != 0:
 		return fmt.Sprintf("it is catching up with the leader, and has applied entry %d", status.Applied)
 	case !p.begin.Empty && p.member.Record().ID == 0:

@@ -89,6 +89,7 @@ type Links struct {
 	strangers chan peer.Stranger // see Strangers; never closed
 
 	absences absences
+	noRoom   atomic.Bool // see LacksRoomForSnapshot
 
 	mu      sync.Mutex
 	known   map[uint64][]string // peer URLs of the members connected to

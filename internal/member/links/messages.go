@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"pando/fsys"
 	"pando/internal/cluster/compat"
 	"pando/internal/cluster/peer"
 	"pando/internal/host/wait"
@@ -66,7 +67,7 @@ func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 			return err
 		}
 		err := l.m.Process(ctx, m)
-		l.o.Forks.Received(err)
+		l.received(err)
 		return err
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject():
 		l.Stats.Acknowledged(m.GetFrom(), m.GetIndex())
@@ -189,14 +190,24 @@ func (l *Links) receiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Rea
 		return err
 	}
 	if err := l.o.Checker.Copying(m.GetSnapshot().GetMetadata().GetIndex()); err != nil {
+		l.noRoom.Store(fsys.NoRoom(err))
 		return err
 	}
 	done := l.m.Metrics.ReceivingSnapshot(m.GetFrom())
 	err := l.m.ReceiveSnapshot(ctx, m, r)
 	done(err)
-	l.o.Forks.Received(err)
+	l.received(err)
 	return err
 }
+
+// received notes the outcome of a snapshot.
+func (l *Links) received(outcome error) {
+	l.noRoom.Store(fsys.NoRoom(outcome))
+	l.o.Forks.Received(outcome)
+}
+
+// LacksRoomForSnapshot reports whether the leader's last snapshot did not fit on this member's disk.
+func (l *Links) LacksRoomForSnapshot() bool { return l.noRoom.Load() }
 
 // mayInstall comes before each snapshot. The transport passes on one at a time.
 func (l *Links) mayInstall(ctx context.Context, m *raftpb.Message) error {

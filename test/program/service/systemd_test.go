@@ -86,6 +86,34 @@ func TestReadinessOfAMemberThatIsBehind(t *testing.T) {
 	c.Members()[2].MustPut("/after", "1")
 }
 
+// A member that cannot store the leader's snapshot must not hold up `systemctl restart` for ever.
+func TestReadinessWithoutRoomForASnapshot(t *testing.T) {
+	need.Long(t)
+	at := filepath.Join(t.TempDir(), "notify")
+	manager := listenForNotes(t, at)
+	disk := server.SmallDisk(t, "100m")
+	c := cluster.New(t, cluster.Options{Size: 3, Args: []string{"--snapshot-count", "5"}})
+	m := c.Members()[0]
+	m.Dir = filepath.Join(disk, "data")
+	c.StartAll()
+	m.Stop()
+	for i := range 16 {
+		c.Members()[1].MustPut(fmt.Sprint("/large", i), strings.Repeat("v", 1<<20))
+	}
+	for _, other := range c.Without(m) { // after a restart, they lack the entries before their snapshots
+		other.Stop()
+		other.Start()
+	}
+	spare := filepath.Join(disk, "spare") // enough for the log
+	must.Succeed(t, os.WriteFile(spare, make([]byte, 12<<20), 0o600))
+	server.FillDisk(t, disk)
+	must.Succeed(t, os.Remove(spare))
+	m.Env = []string{"NOTIFY_SOCKET=" + at}
+	m.Launch()
+	m.AwaitLog("receiving a snapshot")
+	manager.hears(t, "READY=1")
+}
+
 type notes struct{ *net.UnixConn }
 
 func listenForNotes(t *testing.T, at string) notes {
