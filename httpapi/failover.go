@@ -3,8 +3,10 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"sync"
 	"time"
 
+	"pando/internal/host/wait"
 	"pando/internal/ports/ability"
 	"pando/internal/ports/failover"
 )
@@ -48,6 +50,35 @@ func (h *handler) awaitMemberList(w http.ResponseWriter, r *http.Request) error 
 // leastClientTimeout is the shortest wait after which a closed connection counts as a client that has
 // given up. Some clients close their side right after the request, and still read the response.
 const leastClientTimeout = 200 * time.Millisecond
+
+// cutOff reports whether a write would wait at this member for a leader.
+func (h *handler) cutOff() bool {
+	server, ok := h.server.(ability.FailoverServer)
+	return ok && server.CutOff()
+}
+
+// writeContext returns the context in which a write is proposed. At a member that is cut off, the
+// context ends when the client gives up, so that a write which is still queued is dropped. The caller
+// must not use w until it has called done.
+func (h *handler) writeContext(w http.ResponseWriter, r *http.Request) (ctx context.Context, done func()) {
+	if !h.cutOff() {
+		return detachedContext(r), func() {}
+	}
+	attended, cancel := context.WithCancel(detachedContext(r))
+	began := time.Now()
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for range wait.Ticks(attended, leastClientTimeout/2) {
+			if dropIfAbandoned(w, r, began) != nil {
+				cancel()
+			}
+		}
+	})
+	return attended, func() {
+		cancel()
+		watcher.Wait()
+	}
+}
 
 // dropIfAbandoned returns an error if a write has waited since began, and its client has left. The client
 // may have retried at another member and continued, so the write would undo later writes.

@@ -87,7 +87,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
 func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) error {
-	if p.ttl.outdates(c) && !mayWait(w) {
+	if !mayWait(w) && (p.ttl.outdates(c) || (!isRead(r) && h.cutOff())) {
 		return errMustWait
 	}
 	v, err := h.authorizeAndCount(w, r, c, a, p)

@@ -80,7 +80,7 @@ func (t *transaction) parse(f *form) error {
 
 // execute is handler.execute for a transaction.
 func (t *transaction) execute() error {
-	h, ctx := t.h, detachedContext(t.r)
+	h := t.h
 	if err := h.awaitState(t.w, t.r); err != nil {
 		return err
 	}
@@ -104,13 +104,15 @@ func (t *transaction) execute() error {
 	var result txn.Result
 	replaced := v.Replaced()
 	if t.ops.ReadOnly() {
-		result, err = t.readOnly(ctx)
+		result, err = t.readOnly(detachedContext(t.r))
 	} else {
+		ctx, done := h.writeContext(t.w, t.r)
 		timed := &timingContext{Context: traffic.WithClient(ctx, t.client)}
 		result, err = h.server.(txn.Transactor).Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
 			_, err := t.authorize()
 			return err
 		}}, t.ops)
+		done()
 		t.timing = timed.timing
 	}
 	switch t.executed = h.Now().Sub(t.started); {

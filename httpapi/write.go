@@ -18,11 +18,13 @@ const maxHeld = 4 << 10
 // write sends a command through the log and answers with its event.
 func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command, p *progress) error {
 	held, ok := w.(ability.HoldingWriter)
-	if ok && (!held.MayWait() || h.server.Crowded() && held.OnlyWrites() && r.ContentLength <= maxHeld) {
+	if ok && (!held.MayWait() || (h.server.Crowded() && held.OnlyWrites() && r.ContentLength <= maxHeld && !h.cutOff())) {
 		return h.writeLater(held, r, c, p)
 	}
-	t := &timingContext{Context: detachedContext(r)} // Do fills in where the time went
+	ctx, done := h.writeContext(w, r)
+	t := &timingContext{Context: ctx} // Do fills in where the time went
 	result, err := h.server.Do(t, *c)
+	done()
 	if errors.Is(err, access.ErrOutdated) {
 		result, err = h.writeAgain(r, *c)
 	}

@@ -17,12 +17,14 @@ type LedServer interface {
 	Led() context.Context
 }
 
-// FailoverServer is an httpapi.Server that knows when another member would serve its clients better.
+// FailoverServer is an httpapi.Server or a v3.Member that knows when another member would serve its clients better.
 type FailoverServer interface {
 	// SendsElsewhere reports whether a client that this member refuses should try another member.
 	SendsElsewhere() bool
 	// CatchingUp reports whether the member follows a leader, but does not serve keys yet.
 	CatchingUp() bool
+	// CutOff reports whether writes wait at the member, because it has no leader that hears a quorum.
+	CutOff() bool
 	// LastLeader returns the leader or, if there is none, the last leader that this process has known.
 	LastLeader() uint64
 	// AwaitMemberList waits until the member list can lead clients to the cluster.

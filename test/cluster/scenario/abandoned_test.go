@@ -14,6 +14,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/sick"
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
@@ -22,9 +23,24 @@ import (
 func TestAbandonedWriteIsDropped(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--request-timeout", "2m"}})
-	behind, healthy := c.Members()[0], c.Members()[1]
+	behind := c.Members()[0]
 	sick.Patient{Member: behind, T: t, Cluster: c}.FallBehind()
 	behind.AwaitLog("serving client requests")
+	abandonWrites(t, c, behind)
+}
+
+func TestAbandonedWriteIsDroppedAtACutOffMember(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--request-timeout", "2m"}})
+	cutOff := c.Members()[0]
+	c.Isolate(cutOff)
+	server.AwaitAnswer(t, cutOff.Endpoint+"/v2/members/leader", http.StatusServiceUnavailable, "")
+	abandonWrites(t, c, cutOff)
+}
+
+// abandonWrites sends writes to a member at which they wait until the cluster is healed.
+func abandonWrites(t *testing.T, c *cluster.Cluster, behind *cluster.Member) {
+	healthy := c.Without(behind)[0]
 	send := func(conn net.Conn, request, body string) {
 		_, err := fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", request, len(body), body)
 		must.Succeed(t, err)
