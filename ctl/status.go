@@ -26,7 +26,7 @@ func clusterStatus(ctx context.Context, s *session, _ []string) error {
 		return cmp.Or(err, s.show(unknown, func() {}))
 	}
 	if cluster.Self == "" {
-		s.warn("the server is etcd or has --ui off, so disks, backups, clocks and sites are not checked")
+		s.warn("the server is etcd, has --ui off or needs a longer --timeout, so disks, backups, clocks and sites are not checked")
 	}
 	slices.SortFunc(cluster.Members, func(a, b overview.Member) int { return cmp.Compare(a.Name, b.Name) })
 	for i, e := range cluster.BadEndpoints {

@@ -25,18 +25,23 @@ func (q *question) UnmarshalBinary(text []byte) error {
 	return nil
 }
 
-// These limits do not grow with the election timeout, because `pando status` waits four seconds.
+// A checkup usually ends before `pando status` gives up, which is after four seconds.
 const (
 	readTimeout    = 2 * time.Second
 	checkupTimeout = 3 * time.Second
 )
+
+// forDistance lengthens a limit by up to two thirds if the election timeout suggests distant members.
+func (r *Reporter) forDistance(limit time.Duration) time.Duration {
+	return max(limit, wait.Stretch(limit/3, r.Member.Config.Election))
+}
 
 // checkup is the status with all that only an operator needs. As for /health, the member has to show
 // its health by a linearizable read.
 func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	now := r.status()
 	now.Unhealthy = r.Member.WhyUnhealthy()
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.forDistance(readTimeout))
 	defer cancel()
 	if now.Unhealthy == "" && r.Member.ReadIndex(ctx) != nil {
 		now.Unhealthy = "its linearizable reads time out"

@@ -60,7 +60,11 @@ func (r *Reporter) lookAt(m store.Member) overview.Member {
 	case m.ID == r.Member.MemberID():
 		seen.Connected, seen.Status = true, new(r.checkup(context.Background()))
 	case m.Name != "" || seen.Connected:
-		seen.Status = r.ask(context.Background(), m.ID, fullCheckup, checkupTimeout)
+		limit := checkupTimeout
+		if seen.Connected {
+			limit = r.forDistance(limit)
+		}
+		seen.Status = r.ask(context.Background(), m.ID, fullCheckup, limit)
 		if !seen.Connected || (seen.Status == nil && compat.IsPando(m)) {
 			seen.MissedBy = []string{raft.FormatID(r.Member.MemberID())}
 		}

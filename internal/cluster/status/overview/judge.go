@@ -54,6 +54,10 @@ func (c *Cluster) Judge() {
 		c.report(c.Self+" has not caught up", "It is not in its own member list yet, and serves no keys. Ask another member.",
 			"reference/troubleshooting.md#a-member-does-not-catch-up")
 	}
+	if c.viewerCannotDial() {
+		c.report(c.viewer()+" cannot open connections to the other voters", "A quorum still confirms its reads, so the "+
+			"fault is probably on its own side. Check its firewall and its log.", "reference/troubleshooting.md#pandopeeraway")
+	}
 	for _, alarm := range c.Raised {
 		c.report("The alarm "+alarm+" is raised",
 			"The v3 API takes no keys until somebody runs `ETCDCTL_API=3 etcdctl alarm disarm`.", "reference/v3.md#alarms")
@@ -96,6 +100,14 @@ func (m Member) called() string { return cmp.Or(m.Name, m.ID) }
 
 // viewer says whose view of the cluster this is.
 func (c *Cluster) viewer() string { return cmp.Or(c.Member(c.Self).Name, c.Self, "This client") }
+
+// viewerCannotDial reports whether the viewer is healthy, although it misses all of several voters.
+func (c *Cluster) viewerCannotDial() bool {
+	others := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Learner || m.ID == c.Self })
+	reached := slices.ContainsFunc(others, func(m Member) bool { return !slices.Contains(m.MissedBy, c.Self) })
+	own := c.Member(c.Self).Status
+	return len(others) > 1 && !reached && own != nil && own.Unhealthy == ""
+}
 
 func (c *Cluster) quorum() string {
 	voters, reached, kind := 0, 0, "members"

@@ -74,3 +74,19 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+// Two dead members look the same to the third, except that its reads fail.
+func TestAMemberThatCannotDialIsNamedFirst(t *testing.T) {
+	for unhealthy, want := range map[string]string{
+		"": "a cannot open connections to the other voters", "its linearizable reads time out": "b cannot be reached",
+	} {
+		c := Cluster{Self: "1", Leader: "2", Members: []Member{
+			{ID: "1", Name: "a", Connected: true, Status: &Status{Unhealthy: unhealthy}},
+			{ID: "2", Name: "b", MissedBy: []string{"1"}}, {ID: "3", Name: "c", MissedBy: []string{"1"}},
+		}}
+		c.Judge()
+		if got := c.Problems[0].Text; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
