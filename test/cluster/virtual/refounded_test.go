@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"pando/backup"
 	"pando/internal/host/datadir"
@@ -78,10 +77,10 @@ func TestRefoundedServerCanAbandonItsCluster(t *testing.T) {
 
 func TestAbandonedClusterStopsNoEstablishedServer(t *testing.T) {
 	for name, use := range map[string]func(*member){
-		"an hour of service": func(*member) { time.Sleep(time.Hour) },
+		"an hour of service": func(m *member) { m.c.pass(3600) },
 		"a restart after a day": func(m *member) {
 			inprocess.Must(m.c.t, m.stop())
-			time.Sleep(24 * time.Hour)
+			m.c.pass(24 * 3600)
 		},
 		"a restart after many writes": func(m *member) {
 			for range 1000 {
