@@ -174,9 +174,9 @@ const minSnapshotBytes = 32 << 20
 func logPerSnapshot(size int64) int64 { return max(minSnapshotBytes, size/3) }
 
 // replayCost is the size of a snapshot that takes about as long to load as a log takes to replay.
-// Large entries are cheap for their size, but make large snapshots, whose event history has each value
-// twice. So no snapshot is worth writing while the log costs less than the last snapshot.
-func replayCost(entries uint64, bytes int64) int64 { return int64(entries)*(4<<10) + bytes*3/5 }
+// Large entries replay about as fast as a snapshot loads, and make large snapshots, whose event history
+// has each value twice. So no snapshot is worth writing while the log costs less than the last snapshot.
+func replayCost(entries uint64, bytes int64) int64 { return int64(entries)*(4<<10) + bytes*6/5 }
 
 // roomForLongLog is how many bytes have to be free for such a log, given the size of the last
 // snapshot. Five snapshots are kept, and they may still be growing.
