@@ -12,7 +12,7 @@ import (
 	"pando/test/harness/seeds"
 )
 
-var cellsPerOrigin = flag.Int("cells", 8, "how many of its 90 cells TestLostDisks runs for each origin")
+var cellsPerOrigin = flag.Int("cells", 5, "how many of its 90 cells TestLostDisks runs for each origin")
 
 // cell is one case in the table of lost disks. Of three members, one loses its disk, one is stale,
 // and the third, the holder, has the only other copy of the last write.

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"pando/fsys"
+	"pando/internal/cluster/start/founding"
 	"pando/test/harness/inprocess"
 	"pando/test/harness/need"
 )
@@ -210,6 +212,17 @@ func TestDistantMembersConnect(t *testing.T) {
 		added := c.replace(old, away)
 		a.kill()
 		c.recover(away, added)
+		c.compare()
+	})
+}
+
+// A single server has failed to note that it has caught up. Its log then looks like that of an emptied
+// member which has received only the entries from before its cluster grew.
+func TestSingleServerLeadsAlthoughItIsBlank(t *testing.T) {
+	run(t, usual(1), func(c *cluster) {
+		m := c.members[0]
+		inprocess.Must(c.t, m.kill())
+		founding.Load(fsys.OS, m.dir, c.log).SetBlank(true)
 		c.compare()
 	})
 }

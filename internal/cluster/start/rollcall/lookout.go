@@ -55,7 +55,8 @@ func (l *Lookout) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		if !l.Member.Alone() || !l.isFromEarlierCluster(ctx, caller) {
+		earlier := l.servesAlone() && l.isFromEarlierCluster(ctx, caller)
+		if !earlier || !l.servesAlone() { // the caller may have been added while it was asked
 			continue
 		}
 		if l.givesWay() {
@@ -80,6 +81,9 @@ func (l *Lookout) EarlierCluster() string {
 	return last.from
 }
 
+// servesAlone is false for a blank member, whose log may name its peers once it has caught up.
+func (l *Lookout) servesAlone() bool { return l.Member.Alone() && !l.Start.Mark.Blank() }
+
 func (l *Lookout) givesWay() bool {
 	return l.Start.Mark.OnProbation() && l.Start.LastEntry < establishedEntries && l.Start.MayHaveLostData()
 }
@@ -89,15 +93,13 @@ func (l *Lookout) givesWay() bool {
 // has another ID, so any other caller is asked for its members.
 func (l *Lookout) isFromEarlierCluster(ctx context.Context, caller peer.Stranger) bool {
 	if caller.OtherFounding {
-		return true
+		return len(caller.PeerURLs) > 0
 	}
-	if l.Member.View().Removed(caller.ID) {
-		return false
-	}
+	// A list with a member that this server has removed is from its own past, as after --force-new-cluster.
+	removed := func(m peer.Member) bool { return l.Member.View().Removed(m.ID) }
 	replies := l.Client.GreetAll(ctx, greetTimeout, caller.PeerURLs, peer.Greeting{})
 	return slices.ContainsFunc(replies, func(r peer.Reply) bool {
-		sameMark := r.Mark != "" && r.Mark == l.Start.Mark.String()
-		return !sameMark && r.Member != l.Member.Status().MemberID && hasRunIn(r, l.Start.Config)
+		return len(r.Members) > 1 && !slices.ContainsFunc(r.Members, removed) && hasRunIn(r, l.Start.Config)
 	})
 }
 
