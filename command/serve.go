@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/cluster/compat/takeover"
 	"pando/internal/history/offsite"
 	"pando/internal/host"
 	"pando/process"
@@ -26,6 +27,9 @@ func serve(p *program, args []string) int {
 	cfg, err := config.Parse(args)
 	if err == nil {
 		_, err = offsite.OfMember(cfg) // before the log repeats the settings
+	}
+	if err == nil {
+		err = takeover.CheckSettings(cfg)
 	}
 	if err != nil {
 		return p.refuse(err)

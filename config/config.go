@@ -99,6 +99,7 @@ type Config struct {
 	defaultCluster, defaultPeerURLs bool
 	limitsPings                     bool   // see LimitsPings
 	unusedDiscovery                 string // see CheckDiscovery
+	shadowedTLS                     error  // see CheckTakeover
 
 	clientPatterns, peerPatterns []string // see AdvertisePatterns
 	defaultDataDir               bool
@@ -241,7 +242,7 @@ func (f *flags) chooseDefaults() error {
 
 // finish decides where the member's files go, and collects the notes.
 func (f *flags) finish(c *Config) error {
-	c.unusedDiscovery = f.unusedDiscovery()
+	c.unusedDiscovery, c.shadowedTLS = f.unusedDiscovery(), f.shadowedTLS()
 	f.noteIgnored()
 	f.directories(c)
 	err := f.scheduleBackups(c)

@@ -227,9 +227,7 @@ func (f *configFile) noteShadowed(winner *flag.Flag, key *yaml.Node, text string
 		return
 	}
 	f.warn(shadowed+", which has another value. etcd would use the file's value", f.name, key.Line, key.Value, f.from[winner.Name])
-	if winner.Name == "data-dir" {
-		f.shadowedDataDir = text
-	}
+	f.shadowed[winner.Name] = override{text, winner.Value.String(), f.from[winner.Name]}
 }
 
 func (f *configFile) setText(fl *flag.Flag, key *yaml.Node, text string) error {

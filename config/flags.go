@@ -34,9 +34,8 @@ type flags struct {
 	remarks []remark // about values, until it is known where each came from
 	empty   []string // variables
 
-	packaged map[string]string // flag → the default that the image or the unit brings
-	// shadowedDataDir is the data-dir of the configuration file, if a flag or a variable overrides it.
-	shadowedDataDir string
+	packaged map[string]string   // flag → the default that the image or the unit brings
+	shadowed map[string]override // by flag
 
 	cfg Config // has the values that need no conversion
 
@@ -81,7 +80,7 @@ type group struct {
 func newFlags() *flags {
 	f := &flags{
 		all:  flag.NewFlagSet("pando", flag.ContinueOnError),
-		from: map[string]string{}, packaged: map[string]string{},
+		from: map[string]string{}, packaged: map[string]string{}, shadowed: map[string]override{},
 	}
 	f.all.SetOutput(io.Discard) // parse says it all in its ExitError
 	f.all.Usage = func() {}

@@ -6,9 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"pando/internal/host/datadir"
 )
+
+// override is a value of the configuration file that has lost to a different value from source.
+type override struct{ inFile, winner, source string }
 
 // chooseDataDir decides between the data directories that different sources name.
 func (f *flags) chooseDataDir() error {
@@ -16,12 +20,44 @@ func (f *flags) chooseDataDir() error {
 		return err
 	}
 	// etcd ignores flags and variables if it has a configuration file, so its data is in the file's directory.
-	if f.shadowedDataDir != "" && abandons(f.shadowedDataDir, f.dataDir) {
+	inFile := f.shadowed["data-dir"].inFile
+	if inFile != "" && abandons(inFile, f.dataDir) {
 		return refuse("%[1]s names the data directory %[2]s, which holds data or cannot be read, but %[3]s overrides "+
 			"it with %[4]s. etcd would use %[2]s. `pando inspect DIR` shows what each has. "+
-			"Remove either %[3]s or the file's data-dir", f.value("config-file"), f.shadowedDataDir, f.from["data-dir"], f.dataDir)
+			"Remove either %[3]s or the file's data-dir", f.value("config-file"), inFile, f.from["data-dir"], f.dataDir)
 	}
 	return nil
+}
+
+// CheckTakeover is for a data directory that etcd 3 has written. It returns an *ExitError if a flag or a
+// variable would serve in plain HTTP what etcd, which obeys only its configuration file, served with
+// TLS. A member that Pando already runs continues.
+func (c *Config) CheckTakeover() error {
+	if c.shadowedTLS == nil || usedByPando(c.DataDir) {
+		return nil
+	}
+	return c.shadowedTLS
+}
+
+func (f *flags) shadowedTLS() error {
+	for _, name := range []string{"listen-client-urls", "listen-client-http-urls", "listen-peer-urls"} {
+		o := f.shadowed[name]
+		if o.opensPlainPort() {
+			return refuse("%[1]s has %[2]s: %[3]s, but %[4]s overrides it with %[5]s. etcd ignored that setting, and "+
+				"Pando would serve etcd's data without TLS. Remove %[4]s, or put the same URLs into the file",
+				f.value("config-file"), name, Redacted(o.inFile), o.source, Redacted(o.winner))
+		}
+	}
+	return nil
+}
+
+// opensPlainPort reports whether the file has a URL with TLS, and the winner adds a URL without TLS.
+// A URL without a scheme has TLS if its port has a certificate.
+func (o override) opensPlainPort() bool {
+	inFile := SplitList(strings.ToLower(o.inFile))
+	secure := func(url string) bool { return Listen{URL: url}.Secure() }
+	added := func(url string) bool { return strings.HasPrefix(url, "http:") && !slices.Contains(inFile, url) }
+	return slices.ContainsFunc(inFile, secure) && slices.ContainsFunc(SplitList(strings.ToLower(o.winner)), added)
 }
 
 // packagedDataDir applies the default of --data-dir. It never leaves behind a member that an earlier
@@ -53,7 +89,8 @@ func abandons(other, chosen string) bool {
 	if fullPath(other) == fullPath(chosen) || sameFile(other, chosen) {
 		return false
 	}
-	// No server can start in an unreadable directory, but any user may run `pando health`.
+	// An unreadable chosen directory is not refused here: a server fails there anyway, and `pando health`
+	// reads these flags for users who may not enter the directory.
 	return (holdsData(other) || isUnreadable(other)) && !usedByPando(chosen) && !isUnreadable(chosen)
 }
 

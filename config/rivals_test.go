@@ -36,6 +36,27 @@ func TestTheDataOfAConfigurationFileIsNotLeftBehind(t *testing.T) {
 	}
 }
 
+func TestATakeoverKeepsTheTLSOfAConfigurationFile(t *testing.T) {
+	file := writeFile(t, "auto-tls: true\npeer-auto-tls: true\nlisten-peer-urls: https://127.0.0.1:2380\n"+
+		"listen-client-urls: [https://127.0.0.1:2379, http://127.0.0.1:4001]")
+	for setting, refused := range map[string]bool{
+		"ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379":                        true,
+		"ETCD_LISTEN_PEER_URLS=http://127.0.0.1:2380":                        true,
+		"ETCD_LISTEN_CLIENT_URLS=https://127.0.0.1:2379,http://0.0.0.0:4001": true,
+		"ETCD_LISTEN_CLIENT_URLS=https://0.0.0.0:2379,http://127.0.0.1:4001": false,
+	} {
+		check := func(trace string) error {
+			return must(t, []string{setting}, "--config-file", file, "--data-dir", dirWith(t, trace)).CheckTakeover()
+		}
+		if err := check("member/wal/0.wal"); (err != nil) != refused {
+			t.Errorf("%s: %v", setting, err)
+		}
+		if err := check("member/founding"); err != nil {
+			t.Errorf("%s at a member of Pando: %v", setting, err)
+		}
+	}
+}
+
 func TestOnlyAConflictWithTheFileIsAWarning(t *testing.T) {
 	file := writeFile(t, "election-timeout: 2s\nenable-v2: yes\nadvertise-client-urls: [http://a:2379]")
 	for setting, warns := range map[string]bool{

@@ -17,6 +17,7 @@ import (
 	"pando/config"
 	"pando/internal/cli/migrate"
 	"pando/internal/cli/v3conn"
+	"pando/internal/cluster/compat/takeover"
 	"pando/internal/host/datadir"
 )
 
@@ -34,6 +35,9 @@ func migrateCheck(f *flags) action {
 			words = append(words, "--data-dir", *dataDir)
 		}
 		cfg, refused := config.Parse(words)
+		if refused == nil {
+			refused = takeover.CheckSettings(cfg)
+		}
 		var facts migrate.Facts
 		asks := s.namesEndpoints() || s.variable("ENDPOINTS") != "" || len(words) == 0 && os.Getenv("ETCD_DATA_DIR") == ""
 		if asks {

@@ -233,6 +233,22 @@ func TestTakeoverOfV2KeysInV3(t *testing.T) {
 	g.again("", flag+"=/v2").want(200, stranger, "GET /v2/keys/dir/a")
 }
 
+// The harness's flag for an http listener overrides the file.
+func TestTakeoverThatDropsTheTLSOfAFile(t *testing.T) {
+	t.Parallel()
+	g := etcd(t, server.Options{})
+	_ = g.Stop()
+	file := t.TempDir() + "/etcd.yml"
+	g.ok(nil, os.WriteFile(file, []byte("listen-client-urls: https://127.0.0.1:0"), 0o600))
+	flags := []string{"--config-file", file}
+	server.Launch(t, server.Options{Dir: g.Dir, Args: flags}).Exits(t, 1, "without TLS", file)
+
+	// The first release has run etcd's directory, and a new directory, with these settings.
+	for _, dir := range []string{g.Dir, ""} {
+		start(t, server.Options{Binary: server.Release(t), Dir: dir}, flags...).again("", flags...)
+	}
+}
+
 func (g *rig) etcdctl(login string, words ...string) {
 	g.t.Helper()
 	server.RealEtcdctl(g.t, "3", append(words, "--endpoints", g.Endpoint, "--user", login)...)
