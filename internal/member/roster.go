@@ -24,7 +24,7 @@ func (m *Member) ListedMembers() []store.Member {
 	all := slices.Clone(m.View().Members())
 	for i, other := range all {
 		if !other.Started() {
-			all[i].Name = m.founderName(other.ID)
+			all[i].Name = m.founderName(other, all)
 		}
 	}
 	return all
@@ -32,12 +32,19 @@ func (m *Member) ListedMembers() []store.Member {
 
 // founderName returns "" for a member that was added later. The log also names founders that came
 // from discovery, and the flags still name founders after a snapshot has replaced the log.
-func (m *Member) founderName(id uint64) string {
-	if name := m.Machine.LoggedName(id); name != "" {
+func (m *Member) founderName(other store.Member, all []store.Member) string {
+	if name := m.Machine.LoggedName(other.ID); name != "" {
 		return name
 	}
+	var ids []uint64
+	for _, one := range all {
+		ids = append(ids, one.ID)
+	}
+	// The IDs of a restored cluster do not follow from the flags. But a cluster's ID is a hash of its founders' IDs.
+	onlyFounders := config.ClusterID(ids) == m.ClusterID()
 	for _, founder := range m.Config.InitialCluster {
-		if config.MemberID(founder.PeerURLs, m.Config.Token) == id {
+		sameID := config.MemberID(founder.PeerURLs, m.Config.Token) == other.ID
+		if sameID || (onlyFounders && slices.Equal(founder.PeerURLs, other.PeerURLs)) {
 			return founder.Name
 		}
 	}

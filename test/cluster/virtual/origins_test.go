@@ -113,17 +113,22 @@ func (m *member) joinFlags() []string {
 	return []string{"--join", made.Token}
 }
 
+// restoreAll stops every member, and replaces its data by one backup.
+func (c *cluster) restoreAll() {
+	file := filepath.Join(c.t.TempDir(), "backup")
+	last := c.members[len(c.members)-1] // it has applied every write
+	inprocess.Must(c.t, os.WriteFile(file, last.insist("GET", "/v2/snapshot", "", "kept"), 0o600))
+	for _, m := range c.members {
+		m.loseDisk()
+		inprocess.Must(c.t, (&backup.Restore{File: file, DataDir: m.dir}).Run())
+	}
+}
+
 // beginFromBackup restores so many members, and adds the others.
 func beginFromBackup(size int) func(*cluster, func()) {
 	return func(c *cluster, early func()) {
 		c.recover(c.founders(size)...)
-		file := filepath.Join(c.t.TempDir(), "backup")
-		last := c.members[size-1] // it has applied every write
-		inprocess.Must(c.t, os.WriteFile(file, last.insist("GET", "/v2/snapshot", "", "kept"), 0o600))
-		for _, m := range c.members {
-			m.loseDisk()
-			inprocess.Must(c.t, (&backup.Restore{File: file, DataDir: m.dir}).Run())
-		}
+		c.restoreAll()
 		c.recover(c.members...)
 		early()
 		c.grow()
