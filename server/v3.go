@@ -15,6 +15,7 @@ import (
 	"pando/internal/cluster/status"
 	"pando/internal/member/v3gate"
 	"pando/internal/ports"
+	"pando/internal/ports/ability"
 	"pando/internal/v3db"
 	"pando/metrics"
 	v3 "pando/v3"
@@ -32,8 +33,11 @@ type v3Server interface {
 	Close()
 }
 
-// Package v3 finds this by type assertion.
-var _ v3.DetailObserver = (*metrics.Metrics)(nil)
+// Package v3 finds these by type assertion.
+var (
+	_ v3.DetailObserver  = (*metrics.Metrics)(nil)
+	_ ability.SpaceAsker = (*v3Member)(nil)
+)
 
 // databaseOptions are the settings of the v3 half of the state.
 func (p *parts) databaseOptions() v3db.Options {
@@ -103,6 +107,10 @@ func (m *v3Member) AskV3(ctx context.Context, to uint64, question []byte) (int, 
 	ctx, cancel := context.WithTimeout(ctx, m.Config.Election)
 	defer cancel()
 	return m.peers.Ask(ctx, to, peer.V3Path, peer.Kept, question)
+}
+
+func (m *v3Member) PeerNeedsCompaction(ctx context.Context) bool {
+	return status.PeerNeedsCompaction(ctx, m.peers, m.View().Members(), m.MemberID())
 }
 
 func (m *v3Member) StatusV3() v3.Status {

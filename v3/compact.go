@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host/wait"
+	"pando/internal/ports/ability"
 	"pando/internal/v3db"
 )
 
@@ -71,13 +72,22 @@ func (s *Server) forget(revision int64) {
 	if st := s.member.StatusV3(); st.Leader != st.MemberID || s.serving().Err() != nil {
 		return
 	}
-	if s.options.KeepByDefault && (s.etcd3() != "" || s.db.Space().Plentiful()) {
+	if s.options.KeepByDefault && (s.etcd3() != "" || !s.compactionPays()) {
 		return
 	}
 	_, err := s.Compact(s.life, &pb.CompactionRequest{Revision: revision, Physical: true})
 	if err != nil && !errors.Is(err, rpctypes.ErrGRPCCompacted) && s.life.Err() == nil { // a client may have been faster
 		s.log.Warn("cannot compact the history, will retry", zap.Int64("revision", revision), zap.Error(err))
 	}
+}
+
+// compactionPays reports whether any member needs the space. Members may have different limits.
+func (s *Server) compactionPays() bool {
+	if s.db.Space().Exhausted() || !s.db.Space().Small() {
+		return true
+	}
+	asker, ok := s.member.(ability.SpaceAsker)
+	return ok && asker.PeerNeedsCompaction(s.life)
 }
 
 // history decides which revisions are old.

@@ -94,9 +94,9 @@ func (p *Space) shortage(need cost) string {
 	return fmt.Sprintf("the disk of %s has %d MiB free, and %d are needed: make room there", p.file.path, disk.Free>>20, wanted>>20)
 }
 
-// Plentiful reports whether the database is so small that a compaction would save nothing of value.
-func (p *Space) Plentiful() bool {
-	return !p.Exhausted() && p.file.Size() < smallSize(p.quota, room.Free(p.file.path), memory.OfProcess())
+// Small reports whether the database is so small that a compaction would save nothing of value.
+func (p *Space) Small() bool {
+	return p.file.Size() < smallSize(p.quota, room.Free(p.file.path), memory.OfProcess())
 }
 
 // smallSize is the size up to which a database takes little of its quota, the free disk and the

@@ -10,6 +10,7 @@ package status
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,6 +34,7 @@ import (
 	"pando/internal/member/v3gate"
 	"pando/metrics"
 	"pando/raft"
+	"pando/store"
 )
 
 // Sources are what a Reporter reads.
@@ -109,6 +111,19 @@ func (r *Reporter) ask(ctx context.Context, id uint64, q question, limit time.Du
 	return nil
 }
 
+// PeerNeedsCompaction reports whether another member finds its v3 database large. A member that does
+// not respond does not count, so an outage costs no history.
+func PeerNeedsCompaction(ctx context.Context, peers peer.Network, members []store.Member, self uint64) bool {
+	needs := peer.Each(members, func(m store.Member) bool {
+		if m.ID == self {
+			return false
+		}
+		s, err := route.Call(ctx, peers, m.ID, checkupTimeout, statusOnly)
+		return err == nil && s.HasV3 && !s.V3Small
+	})
+	return slices.Contains(needs, true)
+}
+
 // V3Version is the version of etcd whose v3 API is served, "" while none is.
 func (r *Reporter) V3Version() string {
 	if r.Gate.Serves() {
@@ -141,6 +156,7 @@ func (r *Reporter) status() overview.Status {
 	now.V2Quota, _ = r.Member.Quota.Usage()
 	now.HasV3 = r.Member.Database().IsOpen()
 	now.V3Full = r.V3 != nil && r.V3.OutOfSpace()
+	now.V3Small = now.HasV3 && !now.V3Full && r.Member.Database().Space().Small()
 	usage := r.Member.Database().Usage()
 	now.V3Bytes, now.V3Quota, now.Quarantined = usage.Bytes, usage.Quota, r.Checker.Refusal() != nil
 	if st.Leader == st.MemberID {

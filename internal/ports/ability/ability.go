@@ -35,6 +35,11 @@ type FailoverServer interface {
 // store.Member, which belongs to a higher layer.
 type MemberLister[M any] interface{ ListedMembers() []M }
 
+// SpaceAsker is a v3.Member that can ask the other members whether their databases are too large for them.
+type SpaceAsker interface {
+	PeerNeedsCompaction(ctx context.Context) bool
+}
+
 // DepartureTeller is a response of package front, whose requests have a context that never ends.
 type DepartureTeller interface {
 	// ClientLeft reports whether the client has closed its side of the connection.

@@ -70,6 +70,8 @@ type Status struct {
 	// Quarantined: it serves no keys, because its data differs.
 	Quarantined bool `json:"quarantined"`
 	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
+	// V3Small says that it needs no compaction by default. Releases up to 1.5.0 always expect compaction.
+	V3Small bool `json:"v3Small,omitempty"`
 	// UnfitToLead: the member reaches no majority of the voters, or has recently given the
 	// leadership away because its disk hung.
 	UnfitToLead bool `json:"unfitToLead,omitempty"`
