@@ -91,3 +91,16 @@ func TestStatusOfWrongAddressesAndAMovedDirectory(t *testing.T) {
 	awaitStatus(t, s.Endpoint, `files missing(, slow)?\n`, "are not in its data directory")
 	must.Succeed(t, os.Rename(s.Dir+".moved", s.Dir))
 }
+
+// Without the page, only a member's metrics tell a hidden peer from a dead peer.
+func TestStatusWithoutThePageBehindAMappedPort(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Options{Size: 3})
+	all := c.Members()
+	for _, m := range all {
+		m.Launch("--ui", "off", "--advertise-client-urls", "http://"+server.FreeAddr(t))
+	}
+	awaitStatus(t, all[0].Endpoint, "No problems", "3 of 3 members", "Note: The health of m2 is unknown")
+	all[2].Kill()
+	awaitStatus(t, all[0].Endpoint, "\nm2 cannot be reached", "2 of 3 members")
+}

@@ -53,7 +53,11 @@ type report struct {
 	// These fields come from the routes that etcd has too.
 	status         *overview.Status
 	leads, learner bool
+	peers          []string // the IDs of the members that it is connected to
 }
+
+// activePeer finds the ID of a connected member in the metrics of etcd 3 and of Pando.
+var activePeer = regexp.MustCompile(`(?m)^(?:etcd_network_active_peers\{.*Remote|pando_peer_active\{peer)="(\w+)"\} 1$`)
 
 // examine asks for the health and the overview at once, because each can take seconds.
 func (s *surveyor) examine(ctx context.Context, at string) (r report) {
@@ -92,6 +96,9 @@ func (s *surveyor) readFigures(ctx context.Context, at string) (r report) {
 	metric := func(name string) int64 {
 		value, _ := strconv.ParseFloat(find(name+" (.+)"), 64)
 		return int64(value)
+	}
+	for _, found := range activePeer.FindAllSubmatch(page.Body, -1) {
+		r.peers = append(r.peers, string(found[1]))
 	}
 	r.learner = metric("etcd_server_is_learner") == 1
 	r.status = &overview.Status{

@@ -90,6 +90,9 @@ func (v *visit) complete(c *overview.Cluster, m *overview.Member) {
 		}
 		m.Status = cmp.Or(m.Status, seen.Status)
 	}
+	if c.Self == "" && v.unhealthy == "" && slices.Contains(v.peers, m.ID) {
+		m.Connected = true // although this client may be unable to reach it, as behind a mapped port
+	}
 	if v.who.Member != m.ID {
 		return
 	}
