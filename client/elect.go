@@ -8,6 +8,9 @@ import (
 // Elect waits until the key does not exist, and creates it with the value, as `pando elect` does.
 // Other programs read the key to find the leader. ctx limits only the wait: the caller then leads
 // until Unlock. ttl is as in LockOptions.
+//
+// If the response to the creation is lost, nobody leads until the key expires. The caller cannot adopt
+// the key, because a rival may have created it with the same value.
 func (c *Client) Elect(ctx context.Context, key, value string, ttl time.Duration) (*Lock, error) {
 	k := lockKey{name: key, value: value, ttl: lockTTL(ttl)}
 	for {
@@ -26,8 +29,7 @@ func (c *Client) Elect(ctx context.Context, key, value string, ttl time.Duration
 	}
 }
 
-// lead tries once to create the leader's key. If the response is lost, the key has to expire,
-// because a rival may have created the key with the same value.
+// lead tries once to create the leader's key.
 func (c *Client) lead(ctx context.Context, k lockKey) (*Lock, error) {
 	writing, cancel := lingering(ctx)
 	defer cancel()
