@@ -100,7 +100,8 @@ func TestStatusWithoutThePageBehindAMappedPort(t *testing.T) {
 	for _, m := range all {
 		m.Launch("--ui", "off", "--advertise-client-urls", "http://"+server.FreeAddr(t))
 	}
-	awaitStatus(t, all[0].Endpoint, "No problems", "3 of 3 members", "Note: The health of m2 is unknown")
+	awaitStatus(t, all[0].Endpoint, "No problems", "3 of 3 members", "Note: The health of m2 is unknown",
+		`m0 +- +leader|m2 +- +voter`)
 	all[2].Kill()
 	awaitStatus(t, all[0].Endpoint, "\nm2 cannot be reached", "2 of 3 members")
 }

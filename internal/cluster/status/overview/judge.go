@@ -166,6 +166,8 @@ func (c *Cluster) roleOf(m *Member) string {
 		return "read replica"
 	case m.Learner:
 		return "learner"
+	case c.Member(c.Leader).ID == "" && m.Status == nil: // it may be the leader, out of a client's reach
+		return "voter"
 	case c.Leader != "" && m.Connected:
 		return "follower"
 	}
