@@ -145,8 +145,10 @@ func etcdctl(p *program, args []string) int {
 	case err != nil:
 		fmt.Fprintln(p.errOut, err)
 		return 1
-	case v3, etcdctl3.Implied(args):
+	case v3:
 		return etcdctl3.Main()
+	case etcdctl3.Implied(args):
+		return etcdctl3.MainImplied()
 	}
 	return ctl.Main(p.name, args)
 }

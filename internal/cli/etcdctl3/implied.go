@@ -1,8 +1,11 @@
 package etcdctl3
 
 import (
+	"cmp"
+	"fmt"
 	"os"
 	"slices"
+	"strings"
 )
 
 // Implied reports whether a command line is for the v3 client although ETCDCTL_API is not set. Such a
@@ -29,4 +32,22 @@ func Implied(args []string) bool {
 		return err == nil && (f.Arg(1) == "promote" || f.Changed("peer-urls") || f.Changed("write-out"))
 	}
 	return false
+}
+
+// MainImplied is Main for a command line that is Implied. The same script may run v2 commands, so their
+// variables name the server too. Its author may also expect v2 keys in a snapshot.
+func MainImplied() int {
+	args := os.Args[1:]
+	namesServer := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") })
+	var endpoints string
+	for _, spelling := range []string{"ENDPOINTS", "ENDPOINT", "PEERS"} {
+		endpoints = cmp.Or(endpoints, os.Getenv("PANDO_"+spelling), os.Getenv("ETCDCTL_"+spelling))
+	}
+	if endpoints != "" && !namesServer {
+		os.Setenv("ETCDCTL_ENDPOINTS", strings.ReplaceAll(endpoints, ";", ","))
+	}
+	if slices.Contains(args, "snapshot") && slices.Contains(args, "save") {
+		fmt.Fprintln(os.Stderr, "Note: a snapshot has no v2 keys. `pando backup` saves the keys of both APIs.")
+	}
+	return Main()
 }
