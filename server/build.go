@@ -353,9 +353,8 @@ func (p *parts) buildFeatures() {
 
 	p.status = status.New(status.Sources{
 		Member: m, Links: p.links, Peers: p.peers, Gate: p.gate, Guard: p.guard, Checker: p.checker,
-		EarlierCluster: p.lookout.EarlierCluster,
-		Backups:        backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
-		Ports: p.ports, Files: scrubber.Findings, Budget: p.budget,
+		Backups: backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
+		Ports: p.ports, Files: scrubber.Findings, Budget: p.budget, Users: p.auth, EarlierCluster: p.lookout.EarlierCluster,
 	})
 	p.run(sites.NewAvoider(m, p.status).Run)
 }

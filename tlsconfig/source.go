@@ -154,6 +154,12 @@ func (s *Source) InUse() (shown []*tls.Certificate, authorities []*x509.Certific
 	return shown, authorities
 }
 
+// Stale reports whether a file has been replaced by one that cannot be used. The port keeps what it
+// has loaded before, but another Load would fail.
+func (s *Source) Stale() bool {
+	return s.pair.isStale() || s.own.isStale() || s.pool.isStale() || s.revoked.isStale()
+}
+
 // flag is the name of one of the port's flags.
 func (s *Source) flag(name string) string {
 	if s.o.Port == "peer" {

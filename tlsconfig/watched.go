@@ -29,6 +29,8 @@ type watched[T any] struct {
 	value atomic.Pointer[T]
 	next  atomic.Int64 // Unix nanoseconds until which nobody looks
 
+	stale atomic.Bool // the files have changed, and cannot be used
+
 	mu     sync.Mutex
 	stamps []stamp // of what was read last
 	seen   string  // digests of it, or the error
@@ -76,6 +78,15 @@ func (w *watched[T]) get() *T {
 	return w.value.Load()
 }
 
+// isStale reports whether get returns the value of earlier files. w may be nil.
+func (w *watched[T]) isStale() bool {
+	if w == nil {
+		return false
+	}
+	w.get()
+	return w.stale.Load()
+}
+
 // look wants the lock held.
 func (w *watched[T]) look(now time.Time) {
 	stamps := w.stat(now)
@@ -88,6 +99,7 @@ func (w *watched[T]) look(now time.Time) {
 		return
 	}
 	w.seen = seen
+	w.stale.Store(err != nil)
 	if err == nil {
 		w.value.Store(value)
 	}

@@ -18,6 +18,7 @@ type observer struct {
 	changed     chan struct{} // nil until somebody wants to know
 	firstLeader time.Time     // when this process first knew a leader; zero until then
 	lastLeader  time.Time     // when it last lost a leader
+	elected     [5]time.Time  // when the last few leaders took over from another member, the oldest first
 	syncTime    time.Duration // each sync weighs an eighth less than the next
 	lastSync    time.Duration
 	syncedAt    time.Time
@@ -34,6 +35,10 @@ func (o *observer) LeaderChanged(leader uint64) {
 	if o.leader != 0 {
 		o.former, o.lastLeader = o.leader, time.Now()
 	}
+	if leader != 0 && o.former != 0 && leader != o.former {
+		copy(o.elected[:], o.elected[1:])
+		o.elected[len(o.elected)-1] = time.Now()
+	}
 	o.leader = leader
 	if o.changed != nil {
 		close(o.changed)
@@ -46,6 +51,13 @@ func (m *Member) LastLeader() uint64 {
 	m.observer.mu.Lock()
 	defer m.observer.mu.Unlock()
 	return cmp.Or(m.observer.leader, m.observer.former)
+}
+
+// LeaderFlaps reports whether the leader has changed five times in the last ten minutes.
+func (m *Member) LeaderFlaps() bool {
+	m.observer.mu.Lock()
+	defer m.observer.mu.Unlock()
+	return time.Since(m.observer.elected[0]) < 10*time.Minute
 }
 
 // leaderTimes returns when this process first and last knew a leader. Both are zero if it never has.

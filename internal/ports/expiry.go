@@ -32,6 +32,12 @@ func (p *Ports) ReviewCertificates() (all []metrics.Certificate) {
 	return all
 }
 
+// StaleCertificates reports whether the member could not start again with its certificate files. A
+// self-managed member would write them anew.
+func (p *Ports) StaleCertificates() bool {
+	return !p.cfg.SelfManaged() && (p.clients.certs.Stale() || p.peers.certs.Stale())
+}
+
 func (p *Ports) keepReviewingCertificates() {
 	for going := true; going; going = wait.Sleep(p.life, time.Hour) {
 		p.ReviewCertificates()

@@ -2,9 +2,12 @@ package status
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"pando/auth"
 	"pando/internal/cluster/status/overview"
+	"pando/internal/guard/access"
 	"pando/internal/host/wait"
 )
 
@@ -54,6 +57,9 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	if wait.Closed(r.Member.Guarded()) {
 		now.OpenClientPort, now.OpenPeerPort = r.Ports.Unguarded()
 	}
+	now.StaleCertificates, now.LeaderFlaps = r.Ports.StaleCertificates(), r.Member.LeaderFlaps()
+	now.ServesV2 = new(r.Guard.Serves(r.Member.View(), access.WithV2))
+	now.GuestWrites = *now.ServesV2 && r.guestWritesAll()
 	now.Overdue = map[string]float64{}
 	for _, c := range r.Ports.ReviewCertificates() {
 		left := time.Until(c.Expires).Seconds()
@@ -70,6 +76,17 @@ func (r *Reporter) namesOnlyItself() bool {
 	cfg := r.Member.Config
 	findsOthers := cfg.SelfManaged() || cfg.JoinExisting || cfg.Discovery.URL+cfg.Discovery.SRV != ""
 	return !findsOthers && len(cfg.InitialCluster) == 1 && len(r.Member.View().Members()) > 1
+}
+
+// guestWritesAll reports whether v2 has passwords that protect no key, as it has after `auth enable`.
+func (r *Reporter) guestWritesAll() bool {
+	v := r.Member.View()
+	if !v.AuthEnabled() {
+		return false
+	}
+	guest, err := r.Users.Role(v, auth.GuestName)
+	everything := func(pattern string) bool { return pattern == "/*" || pattern == "*" }
+	return err == nil && slices.ContainsFunc(guest.Permissions.KV.Write, everything)
 }
 
 // reachedLimit returns what clients cannot open any more of, or "".

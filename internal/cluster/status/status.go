@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"pando/auth"
 	"pando/config"
 	"pando/internal/cluster/compat"
 	"pando/internal/cluster/integrity/consistency"
@@ -45,6 +46,7 @@ type Sources struct {
 	Peers    peer.Network
 	Gate     *v3gate.Gate
 	Guard    *access.Guard
+	Users    *auth.Service // of the v2 API
 	Checker  *consistency.Checker
 	Backups  *autobackup.Schedule // nil without scheduled backups
 	Offsite  *offsite.Writer      // nil without --backup-url
@@ -62,6 +64,7 @@ type Ports interface {
 	ReviewCertificates() []metrics.Certificate
 	Unguarded() (client, peer bool)
 	Crowded() bool
+	StaleCertificates() bool
 }
 
 // V3 knows whether the v3 API has room for writes.

@@ -33,6 +33,7 @@ func reporterOf(t *testing.T, m *inprocess.Member) *Reporter {
 type plainPorts struct{}
 
 func (plainPorts) ReviewCertificates() []metrics.Certificate { return nil }
+func (plainPorts) StaleCertificates() bool                   { return false }
 func (plainPorts) Unguarded() (client, peer bool)            { return false, false }
 func (plainPorts) Crowded() bool                             { return false }
 

@@ -60,7 +60,8 @@ func (c *Cluster) Judge() {
 	}
 	for _, alarm := range c.Raised {
 		c.report("The alarm "+alarm+" is raised",
-			"The v3 API takes no keys until somebody runs `ETCDCTL_API=3 etcdctl alarm disarm`.", "reference/v3.md#alarms")
+			"The v3 API takes no keys until somebody runs `ETCDCTL_API=3 etcdctl alarm disarm`, "+
+				"with this cluster's --endpoints and credentials.", "reference/v3.md#alarms")
 	}
 	var all []trouble
 	for i := range c.Members {
@@ -154,6 +155,8 @@ func (c *Cluster) judgeMember(m *Member) (found []trouble) {
 		m.Health = "no report"
 	case c.Leader == "":
 		m.Health = "no leader"
+	case len(c.Raised) > 0:
+		m.Health = "alarm"
 	}
 	return found
 }

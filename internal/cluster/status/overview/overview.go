@@ -97,6 +97,11 @@ type Status struct {
 	EarlierCluster string `json:"earlierCluster,omitempty"`
 	// NamesOnlyItself says that its --initial-cluster lacks the other members.
 	NamesOnlyItself bool `json:"namesOnlyItself,omitempty"`
+	// StaleCertificates says that it cannot load its changed certificate files.
+	StaleCertificates bool  `json:"staleCertificates,omitempty"`
+	LeaderFlaps       bool  `json:"leaderFlaps,omitempty"` // it has seen many leaders lately
+	GuestWrites       bool  `json:"guestWrites,omitempty"` // all v2 keys, although there are passwords
+	ServesV2          *bool `json:"servesV2,omitempty"`
 	// AtLimit is "connections", "watchers" or "streams" while it refuses more of them.
 	AtLimit string `json:"atLimit,omitempty"`
 	// An open port has a CA, but demands no certificate.

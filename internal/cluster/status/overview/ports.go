@@ -36,6 +36,11 @@ func portTroubles(m *Member, s Status) []trouble {
 		overdue("root", "Root's certificate on", notRenewed),
 		overdue("client", "The certificate of a client of", "Search the member's log for \"must be renewed\", which names the client."),
 		{
+			label: "bad certificate", applies: s.StaleCertificates,
+			text: name + " cannot load its new certificate files",
+			help: "It keeps the old certificates, but would not start again. Its log names the file.",
+			page: "reference/tls.md#while-files-are-replaced",
+		}, {
 			label: "open port", applies: s.OpenClientPort,
 			text: "The client port of " + name + " has a CA, but demands no certificate",
 			help: "Add --client-cert-auth once all clients have certificates. If they need none, omit --trusted-ca-file.",
@@ -72,7 +77,7 @@ func (c *Cluster) endpointTroubles() (all []trouble) {
 			t.help = "Clients get other keys there (" + e.Reason + "). Keep all data directories."
 		} else if m.ID != "" {
 			t.text = "This client cannot reach " + m.called() + " at " + e.URL
-			t.help += " If other clients fail too, check the firewall and --advertise-client-urls."
+			t.help += " If other clients fail too, check the firewall, any certificate, and --advertise-client-urls."
 		}
 		all = append(all, t)
 	}

@@ -66,10 +66,10 @@ func (c *Cluster) outages(m *Member, s Status) []trouble {
 	if c.Self == "" {
 		port = "client"
 	}
-	var missed []string // members that work for others
+	var missed, missedAt []string // members that work for others
 	for _, other := range c.Members {
 		if other.Connected && other.Status != nil && slices.Contains(other.MissedBy, m.ID) {
-			missed = append(missed, other.called())
+			missed, missedAt = append(missed, other.called()), append(missedAt, other.PeerURLs...)
 		}
 	}
 	why := cmp.Or(s.Unhealthy, m.Unhealthy)
@@ -99,7 +99,8 @@ func (c *Cluster) outages(m *Member, s Status) []trouble {
 	}, {
 		label: "partly cut off", applies: m.Connected && missed != nil,
 		text: m.called() + " cannot connect to " + strings.Join(missed, ", "),
-		help: "All of them run. Check the network to their peer ports, and the log of " + m.called() + ".",
+		help: "It dials " + strings.Join(missedAt, ", ") + ". Check that address, the network, and the peer " +
+			"certificates at both ends. The members' logs have the error.",
 		page: peerAway,
 	}, {
 		label: "unhealthy", applies: why != "" && !explained,
@@ -119,7 +120,8 @@ func shortages(m *Member, s Status) []trouble {
 	}, {
 		label: "near the v2 quota", applies: v2 > nearlyFull,
 		text: fmt.Sprintf("%s uses %.0f %% of the v2 quota", m.called(), v2),
-		help: "From 87 % on only small directories can grow. Delete keys, or give it more memory. " +
+		help: "From 87 % on only small directories can grow. Delete keys, which `pando du` helps to find, " +
+			"or raise --quota-v2-bytes, whose default grows with the memory. " +
 			"Empty directories count too: `pando prune` removes them below a directory that you name.",
 		page: "reference/limits.md#the-quota-of-the-v2-keys",
 	}, {
@@ -135,7 +137,7 @@ func shortages(m *Member, s Status) []trouble {
 	}, {
 		label: "disk nearly full", applies: s.DiskFree != nil && *s.DiskFree < littleRoom && !s.DiskFull,
 		text: "The disk of " + m.called() + " is nearly full",
-		help: humanize.IBytes(uint64(orZero(s.DiskFree))) + " are free. Without any, this member takes no writes.",
+		help: humanize.IBytes(uint64(orZero(s.DiskFree))) + " are free. Below 32 MiB this member refuses v3 and shared keys, and later all writes.",
 		page: "reference/troubleshooting.md#the-disk-is-full",
 	}}
 }
@@ -183,6 +185,11 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		help: "It calls from " + s.EarlierCluster + ", and has other keys. Stop the cluster that your programs must not use, and keep its data.",
 		page: "reference/troubleshooting.md#two-clusters",
 	}, {
+		note: true, applies: s.ServesV2 != nil && !*s.ServesV2 && c.anybody(func(s Status) bool { return orZero(s.ServesV2) }),
+		text: m.called() + " does not serve the v2 API, but other members do",
+		help: "v2 clients get 404 there. Give all members the same --enable-v2.",
+		page: "reference/settings.md",
+	}, {
 		note: true, applies: s.NamesOnlyItself,
 		text: "The --initial-cluster of " + m.called() + " names only itself",
 		help: "On an empty disk it would begin a second cluster. List all members there, and add --initial-cluster-state existing.",
@@ -193,11 +200,26 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 // clusterNotes concern no single member.
 func (c *Cluster) clusterNotes() []trouble {
 	return []trouble{{
-		note: true, applies: slices.ContainsFunc(c.Members, func(m Member) bool { return orZero(m.Status).Migrating }),
+		note: true, applies: c.anybody(func(s Status) bool { return s.GuestWrites }),
+		text: "Anybody may write all v2 keys, although passwords are on",
+		help: "The role guest allows that. Take its permissions away once your programs log in.",
+		page: "security.md#passwords-for-the-v2-api",
+	}, {
+		note: true, applies: c.anybody(func(s Status) bool { return s.LeaderFlaps }),
+		text: "The leader keeps changing",
+		help: "It has changed five times in ten minutes. Unless you have restarted members, read their logs.",
+		page: "reference/troubleshooting.md#the-leader-keeps-changing",
+	}, {
+		note: true, applies: c.anybody(func(s Status) bool { return s.Migrating }),
 		text: "The move from etcd is not finished",
 		help: "Automatic compaction is off meanwhile. Once all members run Pando for good, run `pando migrate finish`.",
 		page: "migration.md#move-a-running-cluster",
 	}}
+}
+
+// anybody reports whether some member's report shows something.
+func (c *Cluster) anybody(shows func(Status) bool) bool {
+	return slices.ContainsFunc(c.Members, func(m Member) bool { return shows(orZero(m.Status)) })
 }
 
 func percent(used, quota int64) float64 {
