@@ -16,6 +16,7 @@ const (
 	release11 program = "1.1.0"
 	release12 program = "1.2.0"
 	release14 program = "1.4.0"
+	release15 program = "1.5.0"
 	current   program = "this version"
 	mixed     program = "both versions"            // of a cluster during its upgrade from 1.0.0
 	beside    program = "etcd beside this version" // of a cluster until its move is finished

@@ -18,7 +18,9 @@ func (l *life) allowTransactions(s step) {
 	l.transacts = !older && s.after(l.stage).program.transacts() && l.company == nil
 }
 
-func (p program) transacts() bool { return p == current || p == release12 || p == release14 }
+func (p program) transacts() bool {
+	return slices.Contains([]program{current, release12, release14, release15}, p)
+}
 
 // transact makes several of a writer's changes in one v2 transaction. So no backup may have a part.
 func (w *writer) transact(d *directory) error {

@@ -151,7 +151,10 @@ func (l *loss) rejoin() {
 		followed = append(followed, l.followAdvice())
 	}
 	l.narrow(0, l.victim)
-	l.t.Logf("rejoined; exception: %t; restart left out: %t; advice: %q", l.cell.unwarned(), l.cell.restarts, followed)
+	l.t.Logf("rejoined; listed exception: %t; advice: %q", l.cell.unwarned(), followed)
+	if l.cell.restarts {
+		l.t.Error("the catch-up has ended before the restart")
+	}
 }
 
 // catchesUp waits until the victim has the last write. It returns false if the victim ends or is stuck.
@@ -165,10 +168,11 @@ func (l *loss) catchesUp() bool {
 		switch status := l.readLastKey(l.victim); {
 		case status == http.StatusOK:
 			return true
+		case status == http.StatusNotFound && l.cell.beginsAlone() && time.Now().Before(warned):
+		case status == http.StatusNotFound && l.cell.beginsAlone() && l.selfManaged: // --init never gives way
+			return false
 		case status == http.StatusNotFound:
-			if !l.cell.beginsAlone() || (time.Now().After(warned) && !l.selfManaged) {
-				l.t.Fatalf("%v still denies the acknowledged key %s", l.victim, l.lastKey)
-			}
+			l.t.Fatalf("%v still denies the acknowledged key %s", l.victim, l.lastKey)
 		case l.cell.restarts && l.followsALeader():
 			l.restartAlone()
 			return l.catchesUp()
