@@ -1,16 +1,15 @@
+//go:build long
+
 package virtual
 
 import (
 	"strings"
 	"testing"
 	"time"
-
-	"pando/test/harness/need"
 )
 
 // flannel never recovers from a compacted watch, and etcd compacts nothing by default.
 func TestSmallHistoryStaysByDefault(t *testing.T) {
-	need.Long(t)
 	run(t, options{size: 2, election: 30 * time.Second}, func(c *cluster) {
 		c.note("only the follower has a small quota")
 		m, follower := c.members[0], c.members[1]
