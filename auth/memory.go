@@ -149,8 +149,8 @@ func (s *Service) checkInTurn(ctx context.Context, c Credentials, m *Memory, isR
 	return nil
 }
 
-// judge decides about an attempt when it is the client's turn. A repeated wrong password takes its
-// turn too, or a guesser could search quickly for the old and mistyped passwords of other clients.
+// judge checks an attempt when it is the client's turn. A repeated wrong password takes its
+// turn too. Otherwise a guesser could search quickly for the old and mistyped passwords of other clients.
 // But that turn ends at once, and the client then waits as long as the first check took.
 func (s *Service) judge(ctx context.Context, c Credentials, tried attempt, isRight func(password string) bool) error {
 	var took time.Duration

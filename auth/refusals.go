@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	// refusalsPerGeneration bounds the wrong passwords that are remembered. Each has cost a check, so
-	// guesses need minutes to displace a password, and cannot displace one that is being repeated.
+	// refusalsPerGeneration bounds the wrong passwords that are remembered. Each entry costs a check, so
+	// a guesser needs minutes to evict an entry. A password that clients keep repeating is never
+	// evicted.
 	refusalsPerGeneration = 2048
 	// maxPause bounds how long a repeated wrong password waits for its refusal.
 	maxPause = time.Second

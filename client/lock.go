@@ -15,7 +15,8 @@ import (
 
 const (
 	defaultLockTTL = 10 * time.Second
-	// refreshesPerTTL leaves 47% of the TTL for an outage, between a refresh and the end of Context.
+	// refreshesPerTTL is chosen so that a holder outlasts an outage of 47% of the TTL. That is the time
+	// from a due refresh to the end of Context.
 	refreshesPerTTL = 5
 	// attemptsPerTTL is the rate at which a refresh or a release tries further members.
 	attemptsPerTTL = 20
@@ -112,7 +113,8 @@ func (l *Lock) acquire(ctx context.Context, awaitTurn func(context.Context, *Loc
 	return l, nil
 }
 
-// watchExpiry ends Context in time, and the refreshes at the expiry, however long a refresh hangs.
+// watchExpiry ends Context when a third of the TTL is left, and stops the refreshes when the key
+// expires. A hung refresh delays neither step.
 func (l *Lock) watchExpiry() {
 	l.awaitTimeLeft(l.ttl / 3)
 	l.endHeld(cmp.Or(context.Cause(l.kept), ErrLockLost))
@@ -120,7 +122,7 @@ func (l *Lock) watchExpiry() {
 	l.endKept(ErrLockLost)
 }
 
-// awaitTimeLeft waits until the key has only so much time left, or the refreshes have ended.
+// awaitTimeLeft waits until the key's remaining time has fallen to left, or the refreshes have ended.
 func (l *Lock) awaitTimeLeft(left time.Duration) {
 	for l.kept.Err() == nil && time.Until(l.Expiry()) > left {
 		wait.Sleep(l.kept, time.Until(l.Expiry().Add(-left)))

@@ -40,8 +40,8 @@ func (k lockKey) remove(ctx context.Context, c *Client) (*Response, error) {
 	})
 }
 
-// prevValue tells the key from another client's key with the same index, as on a server that has come
-// back empty. A long value is not compared, because etcd 3 limits a URL to 4 KiB.
+// prevValue distinguishes the key from another client's key with the same index, as on a server that
+// has come back empty. A long value is not compared, because etcd 3 limits a URL to 4 KiB.
 func (k lockKey) prevValue() string {
 	if len(k.value) > 1<<10 {
 		return ""

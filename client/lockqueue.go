@@ -45,7 +45,7 @@ func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, e
 type waiter struct {
 	client  *Client
 	dir     string
-	value   string // that only this waiter's keys have
+	value   string // identifies this waiter's keys
 	ttl     time.Duration
 	holders int
 }

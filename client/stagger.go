@@ -19,8 +19,8 @@ func (c *Client) startingAt(n int) *Client {
 // oneRound is enough attempts to try each endpoint, and to try a single endpoint twice.
 func (c *Client) oneRound() int { return len(c.Endpoints()) + 1 }
 
-// stagger makes up to so many attempts at a request that is safe to repeat, each at the next endpoint.
-// It returns the first success or final refusal, or else the last failure.
+// stagger tries a request up to attempts times, each time at the next endpoint. The request must be
+// safe to repeat. stagger returns the first success or final refusal, or else the last failure.
 //
 // The next attempt begins after the delay, or soon after a failure. Earlier attempts keep running.
 // So a hung member costs only the delay, and a slow cluster still has time to respond.

@@ -29,9 +29,9 @@ func (f *flags) chooseDataDir() error {
 	return nil
 }
 
-// CheckTakeover is for a data directory that etcd 3 has written. It returns an *ExitError if a flag or a
-// variable would serve in plain HTTP what etcd, which obeys only its configuration file, served with
-// TLS. A member that Pando already runs continues.
+// CheckTakeover is for a data directory that etcd 3 has written. etcd obeys only its configuration
+// file, so CheckTakeover returns an *ExitError if a flag or a variable replaces a TLS listener of
+// that file with plain HTTP. A member that Pando already runs continues.
 func (c *Config) CheckTakeover() error {
 	if c.shadowedTLS == nil || usedByPando(c.DataDir) {
 		return nil
@@ -51,7 +51,7 @@ func (f *flags) shadowedTLS() error {
 	return nil
 }
 
-// opensPlainPort reports whether the file has a URL with TLS, and the winner adds a URL without TLS.
+// opensPlainPort reports whether the file has a URL with TLS, and the override adds a URL without TLS.
 // A URL without a scheme has TLS if its port has a certificate.
 func (o override) opensPlainPort() bool {
 	inFile := SplitList(strings.ToLower(o.inFile))

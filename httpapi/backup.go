@@ -94,7 +94,7 @@ type paced struct {
 
 func (p *paced) Write(b []byte) (written int, err error) {
 	for piece := range slices.Chunk(b, pace.MaxUnsent) {
-		// What cannot keep deadlines is no connection.
+		// The error is ignored, because only connections support deadlines.
 		_ = http.NewResponseController(p.w).SetWriteDeadline(p.schedule.Next(len(piece), paceTimeout))
 		n, err := p.w.Write(piece)
 		written += n

@@ -173,7 +173,7 @@ func (b *body) unpack(r io.Reader, what string, max int64) (string, error) {
 // answers, and would wait for ever. The deadline is not cleared if a body is given up; the next
 // request gets its own.
 func startReadDeadline(w http.ResponseWriter) {
-	// What cannot keep deadlines is no connection.
+	// The error is ignored, because only connections support deadlines.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(paceTimeout))
 }
 

@@ -99,7 +99,7 @@ func (e *encoder) send() {
 	e.sent += int64(len(e.buf))
 	if e.err == nil && !e.head {
 		if e.pace != nil {
-			// What cannot keep deadlines is no connection.
+			// The error is ignored, because only connections support deadlines.
 			_ = e.pace.SetWriteDeadline(e.schedule.Next(len(e.buf), paceTimeout))
 		}
 		_, e.err = e.out.Write(e.buf)

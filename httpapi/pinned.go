@@ -64,7 +64,7 @@ func (w *pinnedWriter) abort() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.aborted = true
-	// What cannot keep deadlines is no connection.
+	// The error is ignored, because only connections support deadlines.
 	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Unix(1, 0))
 }
 

@@ -212,7 +212,8 @@ func (s *self) shown(storePath string) string {
 	return path.Join(keysPrefix, name, strings.TrimPrefix(key, s.names[name]))
 }
 
-// closestName returns the first NAME of the deepest mapping that has a key, or "".
+// closestName returns the NAME of the deepest mapping that contains key, or "". In a tie, the name
+// that sorts first wins.
 func (s *self) closestName(key string) (closest string) {
 	for _, name := range slices.Sorted(maps.Keys(s.names)) {
 		dir := s.names[name]

@@ -32,8 +32,8 @@ func isUnavailableV2(r *http.Request, resp *http.Response) bool {
 }
 
 // isRefusal reports whether a response guarantees that the request has changed nothing, and may succeed at
-// another member. For a write, only the member's own words do: a gateway in front of the member also
-// says 503 when it has lost the response.
+// another member. For a write, only the member's own refusal guarantees that: a gateway in front of
+// the member also says 503 when it has lost the response.
 func isRefusal(r *http.Request, resp *http.Response) bool {
 	if !isUnavailableV2(r, resp) {
 		return false

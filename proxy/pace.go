@@ -95,7 +95,7 @@ func (c *pacedConn) Write(b []byte) (int, error) {
 // Unwrap lets http.ResponseController find the rest.
 func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// timed begins the time for writing n bytes, and returns what ends it.
+// timed sets the deadline for writing n bytes, and returns a function that clears the deadline.
 func (w *pacedWriter) timed(n int) func() {
 	w.allow(n)
 	return func() { _ = w.c.SetWriteDeadline(time.Time{}) }
@@ -104,7 +104,7 @@ func (w *pacedWriter) timed(n int) func() {
 // Moved implements framing.Paced.
 func (w *pacedWriter) Moved() { w.allow(paceBytes) }
 
-// allow sets the deadline for n more bytes. A writer that is no connection has no deadlines.
+// allow sets the deadline for n more bytes. Only connections support deadlines.
 func (w *pacedWriter) allow(n int) { _ = w.c.SetWriteDeadline(w.schedule.Next(n, w.pace)) }
 
 // Package framing finds this by type assertion.

@@ -3,7 +3,7 @@ package raft
 import "time"
 
 const (
-	// distantRoundTrip is the round trip from which on questions overlap. Between nearer members, a
+	// distantRoundTrip is the shortest round trip at which questions overlap. Between nearer members, a
 	// read loses little by waiting for the previous question, and larger batches save CPU time.
 	distantRoundTrip = 4 * time.Millisecond
 	// questionsPerTrip and minQuestionGap set the time between overlapping questions. So the number of

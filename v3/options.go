@@ -49,7 +49,8 @@ type Options struct {
 	// KeepTime or KeepRevisions is how much history automatic compaction leaves. 0 and 0: everything.
 	KeepTime      time.Duration
 	KeepRevisions int64
-	// KeepByDefault says that nobody has asked for it, so that a small history and that of etcd members are spared.
+	// KeepByDefault says that the user has not set the retention. Automatic compaction then skips a
+	// small history, and a cluster with etcd members.
 	KeepByDefault bool
 
 	ProgressInterval          time.Duration // between two answers to a quiet watch that asked for them

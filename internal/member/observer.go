@@ -79,7 +79,8 @@ func (o *observer) watch() (leader uint64, changed <-chan struct{}) {
 	return o.leader, o.changed
 }
 
-// Synced adds the shorter of the last two syncs to the mean, because one pause is no slow disk.
+// Synced adds the shorter of the last two syncs to the mean, because a single pause does not mean
+// that the disk is slow.
 func (o *observer) Synced(took time.Duration) {
 	o.Metrics.Synced(took)
 	o.mu.Lock()

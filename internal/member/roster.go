@@ -19,7 +19,7 @@ func (m *Member) Record() store.Member {
 }
 
 // ListedMembers returns the member list for clients. A founder has its name there before it has
-// started, because scripts take a member without a name for an added member that is still joining.
+// started, because scripts assume that a member without a name was added and is still joining.
 func (m *Member) ListedMembers() []store.Member {
 	all := slices.Clone(m.View().Members())
 	for i, other := range all {

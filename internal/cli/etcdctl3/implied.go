@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// Implied reports whether a command line is for the v3 client although ETCDCTL_API is not set. Such a
-// line maintains the cluster in words that the v2 client refuses. Commands on keys, leases and users
-// do not count, because a script would then put a key through v3, and get it through v2.
+// Implied reports whether a command line is for the v3 client although ETCDCTL_API is not set. That
+// holds for maintenance commands that the v2 client refuses. Commands on keys, leases and users do
+// not count, because a script would then put a key through v3, and get it through v2.
 func Implied(args []string) bool {
 	if os.Getenv("ETCDCTL_API") != "" {
 		return false
@@ -34,8 +34,8 @@ func Implied(args []string) bool {
 	return false
 }
 
-// MainImplied is Main for a command line that is Implied. The same script may run v2 commands, so their
-// variables name the server too. Its author may also expect v2 keys in a snapshot.
+// MainImplied is Main for a command line that is Implied. The same script may run v2 commands, so
+// v2's variables can name the server too. The script's author may also expect v2 keys in a snapshot.
 func MainImplied() int {
 	args := os.Args[1:]
 	namesServer := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") })

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// identity tells a process from a later process with the same ID. It is the ID with the time of the start.
+// identity is a process's ID and start time. The start time matters because IDs are reused.
 type identity string
 
 func identityOf(pid int, started any) identity { return identity(fmt.Sprint(pid, " ", started)) }

@@ -1,5 +1,5 @@
-// Package survey finds out through the client ports how a cluster is. It needs no quorum. It asks every
-// endpoint and every member, because one member's view may be that of a member that is cut off.
+// Package survey reads a cluster's state through the client ports. It needs no quorum. It asks every
+// endpoint and every member, because any single member may be cut off.
 package survey
 
 import (
@@ -37,7 +37,8 @@ type surveyor struct {
 type visit struct {
 	url string
 	err error // why the URL is of no use
-	// who responds there. If an advertised URL fails, who is the member that should have responded.
+	// who is the server that responds at the URL. If an advertised URL fails, the field names the member
+	// that should have responded.
 	who     identity.Server
 	members []overview.Member // as the server lists them
 	report
@@ -113,7 +114,7 @@ func (s *surveyor) visitMember(ctx context.Context, m overview.Member, want iden
 	return v
 }
 
-// identify fails unless a member says who it is.
+// identify fails unless the server responds with a member's identity.
 func (s *surveyor) identify(ctx context.Context, at string) (identity.Server, error) {
 	version, err := s.get(ctx, at+"/version") // which even a starting member serves
 	if err == nil && version.Code >= http.StatusBadRequest && version.Code != http.StatusNotFound {

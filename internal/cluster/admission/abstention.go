@@ -69,8 +69,8 @@ const BootstrapTerm = 1
 // Any goroutine may call the methods.
 type Abstention struct {
 	mu        sync.Mutex
-	hadLeader bool            // some member of the cluster
-	ranBefore bool            // this member's ID
+	hadLeader bool            // some member has had a leader
+	ranBefore bool            // this member's ID has run before
 	answered  map[uint64]bool // by candidate
 	survivor  uint64
 }

@@ -39,8 +39,8 @@ func (r *Reporter) forDistance(limit time.Duration) time.Duration {
 	return max(limit, wait.Stretch(limit/3, r.Member.Config.Election))
 }
 
-// checkup is the status with all that only an operator needs. As for /health, the member has to show
-// its health by a linearizable read.
+// checkup returns the status, plus the details that only an operator needs. As for /health, the
+// member has to show its health by a linearizable read.
 func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	now := r.status()
 	now.Unhealthy = r.Member.WhyUnhealthy()
@@ -89,7 +89,7 @@ func (r *Reporter) guestWritesAll() bool {
 	return err == nil && slices.ContainsFunc(guest.Permissions.KV.Write, everything)
 }
 
-// reachedLimit returns what clients cannot open any more of, or "".
+// reachedLimit names the limit that clients have reached, such as "connections", or "".
 func (r *Reporter) reachedLimit() string {
 	switch u := r.Budget.Usage(); {
 	case r.Ports.Crowded():

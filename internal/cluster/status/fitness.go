@@ -42,7 +42,8 @@ func (r *Reporter) FitToLead(ctx context.Context, m store.Member, applied uint64
 }
 
 // hasMoreRoom reports whether another member could take the writes that this member refuses for lack of
-// room, if it refuses any. So the leadership never goes back and forth between short disks.
+// room. The result is true if this member refuses no writes. The check keeps the leadership from
+// going back and forth between nearly full disks.
 func (r *Reporter) hasMoreRoom(other *overview.Status) bool {
 	if !r.Member.OutOfRoom() || other.DiskFree == nil {
 		return true

@@ -59,7 +59,7 @@ type Sources struct {
 	EarlierCluster func() string
 }
 
-// Ports know what keeps clients out, and what lets strangers in.
+// Ports reports problems with the member's ports and their certificates.
 type Ports interface {
 	ReviewCertificates() []metrics.Certificate
 	Unguarded() (client, peer bool)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// maxUses bounds Clients. The certificates that are due last give way.
+// maxUses bounds Clients. The certificates that are due last are evicted first.
 const maxUses = 256
 
 // Clients remembers the certificates that clients present. The zero value is ready for any goroutine.
@@ -20,7 +20,7 @@ type Clients struct {
 	uses map[holder]*use
 }
 
-// holder tells the uses of certificates apart. The end is in Unix seconds.
+// holder identifies one use of a certificate. end is the certificate's expiry in Unix seconds.
 type holder struct {
 	user, host string
 	end        int64
@@ -67,7 +67,7 @@ func (c *Clients) Open(chain []*x509.Certificate, host string) (closed func()) {
 	}
 }
 
-// add takes a new certificate for a renewal of the user's older certificates on the same host. An older
+// add treats a new certificate as a renewal of the user's older certificates on the same host. An older
 // certificate counts again when it is presented again.
 func (c *Clients) add(key holder, added *use, now time.Time) {
 	if c.uses == nil {

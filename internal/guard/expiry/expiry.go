@@ -40,7 +40,7 @@ type Entry struct {
 	From    string // the host of a client that has presented the certificate
 }
 
-// Due returns from when on a renewal is overdue. A short-lived certificate gets a fifth of its lifetime
+// Due returns when a renewal becomes overdue. A short-lived certificate gets a fifth of its lifetime
 // as notice, because tools such as cert-manager renew when a third is left. A lifetime of 0 is unknown.
 func Due(end time.Time, lifetime time.Duration) time.Time {
 	return end.Add(-min(notice, cmp.Or(lifetime/5, notice)))

@@ -35,7 +35,7 @@ type FailoverServer interface {
 // store.Member, which belongs to a higher layer.
 type MemberLister[M any] interface{ ListedMembers() []M }
 
-// SpaceAsker is a v3.Member that can ask the other members whether their databases are too large for them.
+// SpaceAsker is a v3.Member that can ask the other members whether their databases need a compaction.
 type SpaceAsker interface {
 	PeerNeedsCompaction(ctx context.Context) bool
 }

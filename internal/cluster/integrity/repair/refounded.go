@@ -17,7 +17,8 @@ func (r *Refounded) Error() string {
 		"cluster, which has called from " + strings.Join(r.Caller.PeerURLs, ",")
 }
 
-// RecordRefounding durably notes the finding for later starts, and the caller as a member to ask for the repair.
+// RecordRefounding durably records the finding for later starts. It also records the calling peer,
+// which the repair can then contact.
 func (j *Journal) RecordRefounding(r *Refounded) error {
 	if err := j.update(func(n *Notes) { n.Members = []peer.Member{r.Caller} }); err != nil {
 		return err

@@ -57,7 +57,7 @@ func (s *Start) Applicant(ended error) (a *repair.Applicant, err error) {
 }
 
 // giveWay is Applicant for a single server that has learned of its earlier cluster. The finding is
-// stored first, or each restart would serve the wrong keys until the next call.
+// stored first. Otherwise each restart would serve the wrong keys until the next call.
 func (s *Start) giveWay(ended *repair.Refounded) (*repair.Applicant, error) {
 	if err := s.Journal.RecordRefounding(ended); err != nil {
 		return nil, errors.Join(ended, err)

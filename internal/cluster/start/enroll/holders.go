@@ -172,8 +172,8 @@ func (s *Service) Holders(v *store.View) []Holder {
 	return all
 }
 
-// ClientDue returns from when on the renewal of a client's certificate is overdue. The cluster's
-// certificates are backdated, so the user's newest certificate has to tell their lifetime.
+// ClientDue returns when the renewal of a client's certificate becomes overdue. The cluster's
+// certificates are backdated, so the lifetime comes from the record of the user's newest certificate.
 func (s *Service) ClientDue(c *x509.Certificate) time.Time {
 	h, _ := read[Holder](s.o.Member.View(), holderTable, c.Subject.CommonName)
 	if c.NotAfter.After(h.Expires) { // this older certificate was issued for longer
@@ -182,8 +182,8 @@ func (s *Service) ClientDue(c *x509.Certificate) time.Time {
 	return expiry.Due(c.NotAfter, time.Duration(h.TTL)*time.Second)
 }
 
-// CertificateEnds lists the member's own certificates, and the newest that each user was issued. It
-// omits those issued to root, because unrelated programs and browsers share that name.
+// CertificateEnds lists the member's own certificates, and each user's newest certificate. It omits
+// the certificates issued to root, because unrelated programs and browsers share that name.
 func (s *Service) CertificateEnds() (all []metrics.Certificate) {
 	for pair, end := range s.o.Identity.Ends() {
 		due := expiry.Due(end, s.o.Identity.start.Config.Enrollment.CertLifetime)

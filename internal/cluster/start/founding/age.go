@@ -9,9 +9,9 @@ import (
 	"pando/internal/host"
 )
 
-// A member that founds a cluster alone has nobody to ask whether that cluster exists already. So it ends
-// its mark with the time, and gives way to an earlier cluster during the first hour. Every release
-// takes the longer mark as it is.
+// A member that founds a cluster alone has nobody to ask whether that cluster exists already. So the
+// member appends the time to its mark, and gives way to an earlier cluster during the first hour.
+// Every release accepts the longer mark.
 
 const (
 	probation    = time.Hour

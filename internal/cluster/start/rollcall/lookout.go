@@ -25,9 +25,9 @@ const (
 	callerMemory = 15 * time.Second
 )
 
-// Lookout tells a single server that it stands in the place of a member of an earlier cluster. That
+// Lookout detects that a single server was a member of an earlier cluster. That
 // happens when the first member of a grown cluster loses its disk, because its flags name only itself.
-// Such a server has no roll to call, and learns of that cluster only from the calls that it refuses.
+// Such a server has no peers to ask, and learns of that cluster only from the calls that it refuses.
 type Lookout struct {
 	Start  *bootstrap.Start
 	Member Member
@@ -71,7 +71,7 @@ func (l *Lookout) Run(ctx context.Context) error {
 	return nil
 }
 
-// EarlierCluster returns the peer URLs of a member of that cluster that still calls, or "". Any
+// EarlierCluster returns the peer URLs of a member of the earlier cluster that still calls, or "". Any
 // goroutine may call it.
 func (l *Lookout) EarlierCluster() string {
 	last := l.last.Load()

@@ -102,7 +102,8 @@ func (m Member) called() string { return cmp.Or(m.Name, m.ID) }
 // viewer says whose view of the cluster this is.
 func (c *Cluster) viewer() string { return cmp.Or(c.Member(c.Self).Name, c.Self, "This client") }
 
-// viewerCannotDial reports whether the viewer is healthy, although it misses all of several voters.
+// viewerCannotDial reports whether the viewer is healthy, although there are several other voters and
+// it reaches none of them.
 func (c *Cluster) viewerCannotDial() bool {
 	others := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Learner || m.ID == c.Self })
 	reached := slices.ContainsFunc(others, func(m Member) bool { return !slices.Contains(m.MissedBy, c.Self) })

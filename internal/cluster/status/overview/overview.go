@@ -45,7 +45,7 @@ type Member struct {
 	Differs string `json:"differs,omitempty"`
 	// Unhealthy is why its /health fails. Only a client sets this field.
 	Unhealthy string `json:"unhealthy,omitempty"`
-	// MissedBy has the IDs of the members that are not connected to it, or get no report from it.
+	// MissedBy has the IDs of the members that are not connected to this member, or get no report from it.
 	MissedBy []string `json:"missedBy,omitempty"`
 
 	Site             string `json:"site,omitempty"`
@@ -70,7 +70,8 @@ type Status struct {
 	// Quarantined: it serves no keys, because its data differs.
 	Quarantined bool `json:"quarantined"`
 	HasV3       bool `json:"hasV3"` // it has a database for v3 keys
-	// V3Small says that it needs no compaction by default. Releases up to 1.5.0 always expect compaction.
+	// V3Small says that the v3 database needs no compaction by default. Releases up to 1.5.0 always
+	// expect compaction.
 	V3Small bool `json:"v3Small,omitempty"`
 	// UnfitToLead: the member reaches no majority of the voters, or has recently given the
 	// leadership away because its disk hung.
@@ -87,7 +88,7 @@ type Status struct {
 	// none lately are left out.
 	Appends map[string]float64 `json:"appends,omitempty"`
 
-	// Unhealthy is why it cannot serve.
+	// Unhealthy is why the member cannot serve.
 	Unhealthy    string `json:"unhealthy,omitempty"`
 	DiskStuck    bool   `json:"diskStuck,omitempty"`
 	FilesMissing bool   `json:"filesMissing,omitempty"`
@@ -95,20 +96,20 @@ type Status struct {
 	Migrating    bool   `json:"migrating,omitempty"` // the cluster still admits etcd 3
 	// EarlierCluster has the peer URLs of a member of another cluster that takes this single server for its peer.
 	EarlierCluster string `json:"earlierCluster,omitempty"`
-	// NamesOnlyItself says that its --initial-cluster lacks the other members.
+	// NamesOnlyItself says that the member's --initial-cluster lacks the other members.
 	NamesOnlyItself bool `json:"namesOnlyItself,omitempty"`
-	// StaleCertificates says that it cannot load its changed certificate files.
+	// StaleCertificates says that the member cannot load its changed certificate files.
 	StaleCertificates bool  `json:"staleCertificates,omitempty"`
 	LeaderFlaps       bool  `json:"leaderFlaps,omitempty"` // it has seen many leaders lately
 	GuestWrites       bool  `json:"guestWrites,omitempty"` // all v2 keys, although there are passwords
 	ServesV2          *bool `json:"servesV2,omitempty"`
-	// AtLimit is "connections", "watchers" or "streams" while it refuses more of them.
+	// AtLimit is "connections", "watchers" or "streams" while the member refuses more of them.
 	AtLimit string `json:"atLimit,omitempty"`
 	// An open port has a CA, but demands no certificate.
 	OpenClientPort bool `json:"openClientPort,omitempty"`
 	OpenPeerPort   bool `json:"openPeerPort,omitempty"`
-	// Overdue has the seconds that are left of the certificates that should have been renewed, by
-	// their kind in package expiry. It names no user.
+	// Overdue has the seconds until each overdue certificate expires. The keys are the kinds of package
+	// expiry, and name no user.
 	Overdue map[string]float64 `json:"overdueCertificates,omitempty"`
 }
 
