@@ -58,7 +58,7 @@ type conn struct {
 
 	pooled *[readBufferSize]byte // from bufferPool; nil while parked
 	buf    []byte                // pooled, or a larger one for a long body
-	grown  bool                  // it counts among Server.longBodies
+	placed bool                  // the connection has a place in Server.longBodies
 	filled int                   // buf[:filled] has been read and not been used
 	// deadlineSet is when the deadline for the next request was set. Zero: another deadline
 	// applies.
@@ -153,10 +153,7 @@ func (c *conn) serveRequest() nextStep {
 		c.dropUsed(x, used)
 		c.limitIdle()
 	}
-	if c.grown {
-		c.grown = false
-		<-c.server.longBodies
-	}
+	c.leavePlace()
 	held := c.isHeld()
 	if next = c.leave(x, next); held {
 		c.server.options.Held()

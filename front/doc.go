@@ -11,6 +11,7 @@
 //	server.go     accepts a connection and starts a goroutine for it: conn.serve
 //	conn.go       serve loops over readRequest and callHandler, until it parks, closes or hands over
 //	read.go       readRequest reads the bytes of one request
+//	body.go       the body of a request, and the memory that long bodies share
 //	request.go    parse makes an *http.Request of its head, or finds that it is not plain
 //	response.go   the http.ResponseWriter that the handler writes to
 //	gone.go       tells a handler that has waited whether its client is still there

@@ -9,8 +9,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"pando/internal/ports/ability"
 )
 
 const (
@@ -98,51 +96,15 @@ func (c *conn) readRequest(x *exchange) (next nextStep, used int) {
 		return toNetHTTP, 0
 	}
 	used = head + x.length
-	if c.filled < used {
-		c.limitBody()
+	err := c.readBody(used)
+	if errors.Is(err, errNoPlace) {
+		return c.dropBody(x, used), c.filled
 	}
-	for c.filled < used {
-		if c.filled == len(c.buf) && !c.grown {
-			c.grown = c.server.admitLongBody()
-			c.limitBody() // the wait does not count against the client
-			if !c.grown {
-				return c.dropBody(x, used), c.filled
-			}
-		}
-		c.growBuffer(used)
-		if err := c.readOnce(); err != nil {
-			return c.afterReadError(err), 0
-		}
+	if err != nil {
+		return c.afterReadError(err), 0
 	}
 	c.takeBody(x, head)
 	return nextRequest, used
-}
-
-// limitBody sets the deadline for the rest of a body.
-func (c *conn) limitBody() {
-	_ = c.sock.SetReadDeadline(time.Now().Add(c.server.options.BodyTimeout))
-	c.deadlineSet = time.Time{}
-}
-
-// dropBody completes a request whose body got no memory. It reads the rest of the body, because
-// closing a connection with unread bytes would reset it, and the client would miss the refusal.
-func (c *conn) dropBody(x *exchange, used int) nextStep {
-	_, err := io.CopyN(io.Discard, c.sock, int64(used-c.filled))
-	if err != nil {
-		return closeConn
-	}
-	x.request.Body, x.wantsClose = ability.DroppedBody{}, true
-	x.request.RemoteAddr, x.request.TLS = c.remoteAddr, c.tlsState
-	return nextRequest
-}
-
-// takeBody completes a request whose head and body are in the buffer.
-func (c *conn) takeBody(x *exchange, head int) {
-	if x.length > 0 {
-		x.body.rest = string(c.buf[head : head+x.length])
-		x.request.Body = &x.body
-	}
-	x.request.RemoteAddr, x.request.TLS = c.remoteAddr, c.tlsState
 }
 
 // skipLineBreaks drops line breaks after the body of a POST, which may come in pieces.
@@ -219,17 +181,6 @@ func (c *conn) readOnce() error {
 	return err
 }
 
-// growBuffer makes room for more of a body. The buffer grows with what has come, not with what was
-// announced.
-func (c *conn) growBuffer(used int) {
-	if c.filled < len(c.buf) {
-		return
-	}
-	bigger := make([]byte, min(2*len(c.buf), used))
-	copy(bigger, c.buf)
-	c.buf = bigger
-}
-
 // dropUsed drops the request that has been answered, and goes back to the pooled buffer if the rest
 // fits into it.
 func (c *conn) dropUsed(x *exchange, used int) {
@@ -249,27 +200,4 @@ func (c *conn) limitIdle() {
 		c.deadlineSet = time.Now()
 		_ = c.sock.SetReadDeadline(c.deadlineSet.Add(min(c.server.parkAfter, c.server.options.IdleTimeout)))
 	}
-}
-
-// body is the body of a request, which has been read completely.
-type body struct{ rest string }
-
-// Read implements io.Reader.
-func (b *body) Read(p []byte) (int, error) {
-	if b.rest == "" {
-		return 0, io.EOF
-	}
-	n := copy(p, b.rest)
-	b.rest = b.rest[n:]
-	return n, nil
-}
-
-// Close implements io.Closer.
-func (b *body) Close() error { return nil }
-
-// Whole returns the rest of the body at once, without a copy. Handlers find it by a type assertion.
-func (b *body) Whole() string {
-	all := b.rest
-	b.rest = ""
-	return all
 }

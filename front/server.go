@@ -77,7 +77,7 @@ type Server struct {
 	parkedWorkers, heldWorkers workers
 	// bulkWorkers continue the parked responses that have more to write than fits into one turn.
 	bulkWorkers workers
-	// longBodies has an element for each connection whose buffer has grown. Further ones wait.
+	// longBodies has an element for each request that is longer than readBufferSize. Further requests wait.
 	longBodies chan struct{}
 	// parkAfter is the constant of that name, except in tests.
 	parkAfter time.Duration

@@ -217,6 +217,32 @@ func TestLongBodyWaitsForMemory(t *testing.T) {
 	})
 }
 
+// An upload that pauses lets other long bodies pass, and can still be completed.
+func TestPausedLongBodyKeepsNobodyWaiting(t *testing.T) {
+	t.Parallel()
+	put := "PUT / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 30000\r\n\r\n" + strings.Repeat("v", 30000)
+	var g *rig
+	g = newRig(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // a failure shows in the count
+		fmt.Fprintf(w, "%d bytes, %d place", strings.Count(string(body), "v"), len(g.front.longBodies))
+	}), Options{BodyTimeout: time.Minute})
+	g.front.mu.Lock() // orders the change before the first connection
+	g.front.longBodies = make(chan struct{}, 1)
+	g.front.mu.Unlock()
+	paused, other := g.dial(), g.dial()
+	paused.send(put[:10000])
+	g.eventually("the upload has the place", func() bool { return len(g.front.longBodies) == 1 })
+	other.send(put)
+	first, _ := io.ReadAll(other) // a failure shows in the text
+	paused.send(put[10000:])
+	second, _ := io.ReadAll(paused)
+	for _, response := range []string{string(first), string(second)} {
+		if !strings.HasSuffix(response, "30000 bytes, 1 place") {
+			t.Errorf("the response is %q", response)
+		}
+	}
+}
+
 // A connection that asks for nothing is closed after IdleTimeout, parked or not; one that waits for an event is not, and
 // neither is one that asks from time to time. No deadline is left over from before.
 func TestIdleConnections(t *testing.T) {
