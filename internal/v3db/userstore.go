@@ -179,16 +179,6 @@ func (u *userStore) UserChangePassword(r *pb.AuthUserChangePasswordRequest) (_ *
 	return u.AuthStore.UserChangePassword(r)
 }
 
-// CheckPassword takes as long for an unknown user as for a known one.
-func (u *userStore) CheckPassword(name, password string) (revision uint64, err error) {
-	if _, err := u.UserGet(&pb.AuthUserGetRequest{Name: name}); err == nil {
-		return u.AuthStore.CheckPassword(name, password)
-	}
-	const decoy = "$2a$%02d$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy" // any hash will do
-	_ = bcrypt.CompareHashAndPassword(fmt.Appendf(nil, decoy, u.BcryptCost()), []byte(password))
-	return 0, auth.ErrAuthFailed
-}
-
 // MaxPassword is how much of a password bcrypt looks at. The rest is ignored, as in the v2 API.
 const MaxPassword = 72
 
@@ -240,8 +230,13 @@ func (u Users) IsRoot(name string) bool {
 	return u.d.auth.IsAdminPermitted(&auth.AuthInfo{Username: name}) == nil && u.Enabled()
 }
 
-// HasPassword checks a password.
+// HasPassword checks a password. It takes as long for an unknown user, and for a user without a password.
 func (u Users) HasPassword(name, password string) bool {
+	if len(u.stored(name).GetPassword()) == 0 {
+		const decoy = "$2a$%02d$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy" // any hash will do
+		_ = bcrypt.CompareHashAndPassword(fmt.Appendf(nil, decoy, u.d.auth.BcryptCost()), []byte(password))
+		return false
+	}
 	_, err := u.d.auth.CheckPassword(name, password)
 	return err == nil
 }

@@ -3,22 +3,34 @@ package access
 import (
 	"context"
 
+	"golang.org/x/crypto/bcrypt"
+
 	"pando/auth"
 	"pando/store"
 )
 
-// memories remember the checked passwords of v3's users. They hold for one state of the users of
-// both APIs, and have at most two elements for each user.
+// accepted says which passwords of a name a check accepts. The work of a check does not depend on the
+// name, so that its duration reveals no user: v2Password and eitherRootPassword both run bcrypt twice.
+type accepted int
+
+const (
+	v3Password         accepted = iota
+	v2Password                  // for a name that is no root of v3
+	eitherRootPassword          // for a root of v3, whose namesake may be a root of v2
+)
+
+// memories remember checked passwords. They hold for one state of the users of both APIs, and have at
+// most three elements for each name.
 type memories struct {
 	v2     *store.Node
 	v3     uint64
 	byUser map[memoryKey]*auth.Memory
 }
 
-// memoryKey names a user. All unknown users share the zero memoryKey.
+// memoryKey names a user and a kind of check. All unknown users share the empty name.
 type memoryKey struct {
 	name string
-	orV2 bool
+	kind accepted
 }
 
 // ChecksPasswords reports whether CheckPasswordV3 may be called.
@@ -26,24 +38,39 @@ func (g *Guard) ChecksPasswords() bool { return g.o.V2 != nil }
 
 // CheckPasswordV3 checks the password of a user of the v3 API. The errors are those of package auth.
 func (g *Guard) CheckPasswordV3(ctx context.Context, c auth.Credentials) error {
-	return g.checkPasswordV3(ctx, g.o.Member.View(), c, false)
+	return g.checkPassword(ctx, g.o.Member.View(), c, v3Password)
 }
 
-// checkPasswordV3 with orV2 also accepts the password of v2's root of the same name.
-func (g *Guard) checkPasswordV3(ctx context.Context, v *store.View, c auth.Credentials, orV2 bool) error {
+func (g *Guard) checkPassword(ctx context.Context, v *store.View, c auth.Credentials, kind accepted) error {
 	revision := g.o.V3.Revision() // first, so that no result is remembered under a later revision
-	known := g.o.V3.Exists(c.User)
-	var key memoryKey
+	_, notInV2 := g.o.V2.User(v, c.User)
+	known := g.o.V3.Exists(c.User) || notInV2 == nil
+	key := memoryKey{kind: kind}
 	if known {
-		key = memoryKey{c.User, orV2}
+		key.name = c.User
 	}
 	return g.o.V2.Check(ctx, c, g.memoryOf(key, v.AuthRecords(), revision), func(password string) bool {
-		right := g.o.V3.HasPassword(c.User, password) || (orV2 && g.o.V2.IsRootPassword(v, c.User, password))
+		right := g.hasPassword(v, c.User, password, kind)
 		if !g.passwordsV3() { // every password fails now, and switching passwords on keeps the revision
 			g.forgetPasswords()
 		}
 		return right && known
 	})
+}
+
+func (g *Guard) hasPassword(v *store.View, name, password string, kind accepted) bool {
+	inV3 := g.o.V3.HasPassword(name, password)
+	switch kind {
+	case v3Password:
+		return inV3
+	case eitherRootPassword:
+		return inV3 || g.o.V2.IsRootPassword(v, name, password)
+	}
+	user, unknown := g.o.V2.User(v, name)
+	if unknown != nil {
+		return g.o.V2.IsRootPassword(v, name, password) // false, after the time of a check
+	}
+	return bcrypt.CompareHashAndPassword([]byte(user.Password), []byte(password)) == nil
 }
 
 func (g *Guard) memoryOf(key memoryKey, v2 *store.Node, v3 uint64) *auth.Memory {

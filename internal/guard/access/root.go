@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"pando/auth"
 	"pando/store"
@@ -15,23 +16,42 @@ func (g *Guard) allowRootV3(ctx context.Context, v *store.View, c auth.Credentia
 	if c.Anonymous {
 		name = c.Certified
 	}
-	if c.NoWait && name != "" {
+	if c.NoWait && (name != "" || !c.Anonymous) {
 		return auth.ErrUnverified // reading v3's users may wait for its database
 	}
 	isRoot := name != "" && g.o.V3.IsRoot(name)
 	switch {
 	case !isRoot && orV2:
-		return g.o.V2.AllowRoot(ctx, v, c)
+		return g.allowRootV2Only(ctx, v, c)
 	case isRoot && c.Anonymous:
 		return nil
 	case c.Anonymous:
 		return auth.ErrDenied
 	}
-	err := g.checkPasswordV3(ctx, v, c, orV2)
+	kind := v3Password
+	if orV2 {
+		kind = eitherRootPassword
+	}
+	err := g.checkPassword(ctx, v, c, kind)
 	if err == nil && !(isRoot && g.o.V3.IsRoot(name)) { // the role may have gone during the check
 		return auth.ErrDenied
 	}
 	return err
+}
+
+// allowRootV2Only admits a root of the v2 API. It takes as long to refuse a password as for a root of v3.
+func (g *Guard) allowRootV2Only(ctx context.Context, v *store.View, c auth.Credentials) error {
+	if c.Anonymous {
+		return g.o.V2.AllowRoot(ctx, v, c)
+	}
+	if err := g.checkPassword(ctx, v, c, v2Password); err != nil {
+		return err
+	}
+	user, _ := g.o.V2.User(v, c.User) // the user exists, because the password was right
+	if !slices.Contains(user.Roles, auth.RootName) {
+		return auth.ErrDenied
+	}
+	return nil
 }
 
 // WasGuess reports whether a refusal was that of a wrong password for a name that can log in over
