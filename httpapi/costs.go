@@ -48,11 +48,34 @@ func (h *handler) inTurn(w http.ResponseWriter, r *http.Request, route access.Ro
 	case err != nil:
 		h.failMessage(w, r, err)
 	case rule.Cost.Streams():
-		f(w, r)
+		f(h.whilePlaced(w, r, rule.Cost), r)
 	default:
 		f(leavingWriter{w, leave}, r)
 	}
 }
+
+// placedWriter is the response of a request that keeps its place while it writes.
+type placedWriter struct {
+	*pinnedWriter
+	writing func() (done func())
+}
+
+// whilePlaced returns a writer that fails if its client has stalled, and another request needs the place.
+func (h *handler) whilePlaced(w http.ResponseWriter, r *http.Request, cost access.Cost) placedWriter {
+	pinned, account := &pinnedWriter{ResponseWriter: w}, h.Budget.Account(r.Context())
+	abort := func() { account.CutOrAbort(turns.WhyAborted, r.RemoteAddr, pinned.abort) }
+	return placedWriter{pinned, func() func() { return h.Guard.Writing(cost, abort) }}
+}
+
+// Write implements http.ResponseWriter.
+func (w placedWriter) Write(p []byte) (int, error) {
+	done := w.writing()
+	defer done()
+	return w.ResponseWriter.Write(p)
+}
+
+// Unwrap lets http.ResponseController through.
+func (w placedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // leavingWriter gives up a place when the answer begins.
 type leavingWriter struct {

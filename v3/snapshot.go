@@ -5,20 +5,22 @@ import (
 	"context"
 	"crypto/sha256"
 	"hash"
-	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/guard/turns"
+	"pando/internal/host/pace"
 )
 
-const (
-	// quorumPatience is how long a snapshot waits to learn whether this member is up to date.
-	quorumPatience = 2 * time.Second
-	// blobPatience is how long a client may take for each piece of a snapshot.
-	blobPatience = 30 * time.Second
-)
+// quorumPatience is how long a snapshot waits to learn whether this member is up to date.
+const quorumPatience = 2 * time.Second
+
+// tooSlow is the reason that the log gives for disconnecting a slow reader.
+const tooSlow = "it reads a snapshot too slowly"
 
 // Snapshot sends the database, and then its SHA-256. Without a quorum it sends what this member
 // has: that is when a snapshot is needed most.
@@ -37,17 +39,15 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	if err != nil {
 		return asStatus(err)
 	}
-	to := &blobs{stream: stream, sum: sha256.New()}
-	to.left.Store(image.Size())
-	stalled, outgrown := to.stalled(), m.db.Outgrown()
-	stop := rpcmeter.CallOf(ctx).Account().CutWhen("it reads a snapshot too slowly",
-		func() bool { return stalled() || outgrown() })
+	account := rpcmeter.CallOf(ctx).Account()
+	to := &blobs{stream: stream, guard: m.options.Guard, account: account, left: image.Size(), sum: sha256.New()}
+	stop := account.CutWhen(tooSlow, m.db.Outgrown())
 	_, err = image.WriteTo(to)
 	stop()
 	if err = cmp.Or(err, image.Close()); err != nil {
 		return asStatus(err)
 	}
-	return stream.Send(&pb.SnapshotResponse{Blob: to.sum.Sum(nil), Version: Version})
+	return to.send(to.sum.Sum(nil))
 }
 
 // catchUp reports whether all acknowledged writes have been applied here, after a short wait.
@@ -60,28 +60,29 @@ func (m *maintenanceServer) catchUp(ctx context.Context) bool {
 	return m.member.BarrierV3(ctx) == nil
 }
 
-// blobs sends what is written to it.
+// blobs sends what is written to it, and disconnects a client that does not keep the pace.
 type blobs struct {
-	stream pb.Maintenance_SnapshotServer
-	left   atomic.Int64
-	sum    hash.Hash
+	stream   pb.Maintenance_SnapshotServer
+	guard    *access.Guard
+	account  *budget.Account
+	schedule pace.Schedule
+	left     int64
+	sum      hash.Hash
 }
 
-// Write implements io.Writer. Send has encoded p when it returns.
+// Write implements io.Writer.
 func (b *blobs) Write(p []byte) (int, error) {
-	left := b.left.Add(-int64(len(p)))
+	b.left -= int64(len(p))
 	b.sum.Write(p)
-	err := b.stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(max(left, 0)), Blob: p, Version: Version})
-	return len(p), err
+	return len(p), b.send(p)
 }
 
-// stalled returns a function to poll, which reports whether the client has stopped reading.
-func (b *blobs) stalled() func() bool {
-	left, since := b.left.Load(), time.Now()
-	return func() bool {
-		if now := b.left.Load(); now != left {
-			left, since = now, time.Now()
-		}
-		return time.Since(since) > blobPatience
-	}
+// send has encoded the blob when it returns.
+func (b *blobs) send(blob []byte) error {
+	deadline := b.schedule.Next(len(blob), pace.Timeout)
+	late := time.AfterFunc(time.Until(deadline), func() { b.account.Cut(tooSlow) })
+	defer late.Stop()
+	done := b.guard.Writing(access.Snapshot, func() { b.account.Cut(turns.WhyAborted) })
+	defer done()
+	return b.stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(max(b.left, 0)), Blob: blob, Version: Version})
 }

@@ -76,8 +76,15 @@ func (g *Guard) Enter(ctx context.Context, c Cost, identify func() turns.Client)
 	if c.Free() {
 		return func() {}, nil
 	}
+	if c == Rewrite { // the database cannot be rewritten while an old state is held
+		g.queues[Backup].AbortStalled()
+		g.queues[Snapshot].AbortStalled()
+	}
 	return g.queues[c].Enter(ctx, identify)
 }
+
+// Writing is turns.Queue.Writing for a request whose cost Streams.
+func (g *Guard) Writing(c Cost, abort func()) (done func()) { return g.queues[c].Writing(abort) }
 
 // AllowRoot admits a client that proves to be a root. Without passwords there is none.
 func (g *Guard) AllowRoot(ctx context.Context, c auth.Credentials) error {

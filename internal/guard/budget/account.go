@@ -96,6 +96,17 @@ func (a *Account) Cut(why string) {
 	}
 }
 
+// CutOrAbort is Cut for a response to the client at remote. If the account has no connection,
+// CutOrAbort calls abort, which makes the writes of the response fail.
+func (a *Account) CutOrAbort(why, remote string, abort func()) {
+	if a.conn != nil {
+		a.Cut(why)
+		return
+	}
+	a.budget.noteCut(why, remote)
+	abort()
+}
+
 func (b *Budget) noteCut(why, remote string) {
 	b.cut.Add(1)
 	b.cutWarning.Do(func() { b.options.Logger.Warn("disconnected a client: "+why, zap.String("remote", remote)) })

@@ -61,12 +61,7 @@ func (b *Budget) sweep() {
 			continue
 		}
 		b.pins.all.Remove(e)
-		b.noteCut("it reads too slowly, and keeps too many old keys in memory (--memory-limit)", p.Remote)
-		if p.Account.conn == nil {
-			p.Abort()
-		} else {
-			_ = p.Account.conn.Close() // it may be closed already
-		}
+		p.Account.CutOrAbort("it reads too slowly, and keeps too many old keys in memory (--memory-limit)", p.Remote, p.Abort)
 	}
 	if b.pins.sweeping = b.pins.all.Len() > 0; b.pins.sweeping {
 		time.AfterFunc(sweepEvery+min(10*time.Since(began), searchEvery), b.sweep)

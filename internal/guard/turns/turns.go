@@ -4,6 +4,7 @@
 //   - that clients take turns, however many requests each has waiting;
 //   - that a root goes before all others, and that no flood of theirs keeps it out of the queue;
 //   - that a request leaves the queue when its context ends;
+//   - that a request whose client has stopped reading loses its place when another request needs it;
 //   - that a request beyond the queue is refused at once.
 package turns
 
@@ -36,8 +37,9 @@ type Queue struct {
 
 	mu      sync.Mutex
 	taken   int
-	waiting int     // 0 unless all places are taken
-	lines   []*line // in the order of their turns; none is empty
+	waiting int      // 0 unless all places are taken
+	lines   []*line  // in the order of their turns; none is empty
+	stalled []*write // oldest first
 }
 
 // line has the waiting requests of one client, oldest first. Whoever removes one sends it a
@@ -104,7 +106,10 @@ func (q *Queue) join(who Client, verdict chan error) *line {
 	}
 	own := q.lines[i]
 	own.requests = append(own.requests, verdict)
-	if q.waiting++; q.waiting > q.limit.Waiting {
+	q.waiting++
+	if len(q.stalled) > 0 { // a place is about to become free, so even a full queue refuses nobody
+		q.abortOldest()
+	} else if q.waiting > q.limit.Waiting {
 		loser := own
 		for _, l := range q.lines {
 			if l.yieldsTo(loser) {
