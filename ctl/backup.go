@@ -34,6 +34,7 @@ func backup(f *flags) action {
 		if err != nil {
 			return err
 		}
+		snap.ReadCloser = &download{ReadCloser: snap.ReadCloser, size: snap.Size}
 		defer snap.Close()
 		if words[0] == "-" {
 			return s.backupToPipe(snap, current)
@@ -87,6 +88,24 @@ func (s *session) askForSnapshot(ctx context.Context) (_ *client.Snapshot, curre
 	return snap, true, nil
 }
 
+// download is the body of a backup. Its errors tell a lost connection from a damaged backup.
+type download struct {
+	io.ReadCloser
+	size, received int64
+}
+
+// Read implements io.Reader.
+func (d *download) Read(p []byte) (int, error) {
+	n, err := d.ReadCloser.Read(p)
+	d.received += int64(n)
+	if err == nil || d.received == d.size || errors.Is(err, context.Canceled) {
+		return n, err
+	}
+	// The cause is not wrapped, because the verifier takes an unexpected EOF for a damaged file.
+	return n, fmt.Errorf("the connection was lost after %d of %d bytes (%v). Check the member's log, and retry",
+		d.received, d.size, err)
+}
+
 // probeKey is read for the sake of a read with a quorum. Any key would do.
 const probeKey = "/_pando-backup"
 
@@ -110,9 +129,6 @@ func (s *session) backupToFile(snap *client.Snapshot, name string) (found *backu
 		n, err := io.Copy(w, s.watchBytes("receiving", snap, snap.Size))
 		if err != nil {
 			return err
-		}
-		if n != snap.Size {
-			return fmt.Errorf("the connection was lost after %d of %d bytes", n, snap.Size)
 		}
 		file, ok := w.(io.ReadSeeker)
 		if !ok {

@@ -153,6 +153,8 @@ func (s *session) advise(cmd *command, err error) string {
 		return "Check that --endpoints names a client port (usually 2379), not a peer port (2380)."
 	case strings.Contains(detail(err), "too many connections"):
 		return "Unless a client leaks connections, raise the server's --max-connections or its limit of open files."
+	case strings.Contains(detail(err), "too many requests"):
+		return "The member is busy with other requests of this kind. Try again later."
 	case wantsCertificate(err):
 		return "The server wants a client certificate: give --cert-file and --key-file."
 	case errors.Is(err, errNoMoment):

@@ -1,0 +1,37 @@
+package ctl_test
+
+import (
+	"io"
+	"net/http"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"pando/test/harness/server"
+)
+
+func TestBackupSaysWhyItsDownloadFailed(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	sending := func(respond func(http.ResponseWriter)) string {
+		return intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Path != "/v2/snapshot" {
+				return false
+			}
+			respond(w)
+			return true
+		})
+	}
+	whole := server.Get(t, s.Endpoint+"/v2/snapshot")
+	cut := sending(func(w http.ResponseWriter) {
+		w.Header().Set("Content-Length", strconv.Itoa(len(whole)))
+		io.WriteString(w, whole[:100])
+	})
+	for _, to := range []string{"-", filepath.Join(t.TempDir(), "b.snap")} {
+		says(t, 1, at(cut, "backup "+to), "the connection was lost after 100 of")
+	}
+	busy := sending(func(w http.ResponseWriter) {
+		http.Error(w, `{"message":"etcdserver: too many requests"}`, http.StatusServiceUnavailable)
+	})
+	says(t, 2, at(busy, "backup -"), "Try again later")
+}
