@@ -8,7 +8,7 @@ import (
 )
 
 // WhyAborted is the reason that the log gives for the end of a stalled write.
-const WhyAborted = "it has stopped reading a download that holds up another request"
+const WhyAborted = "its stalled or very slow download holds up another download or a defragmentation"
 
 // write is a write to a client by a request that has a place.
 type write struct {
