@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"pando/test/bench/record"
@@ -11,15 +12,22 @@ import (
 // beside is a table of the rows that were measured. cells gets a row's best etcd.
 func (v *view) beside(rows []row, heads []string, cells func(r row, etcd string) []string) string {
 	t := newTable(append(heads, "etcd's version", "Pando's version")...)
+	namesEtcd := slices.ContainsFunc(rows, func(r row) bool {
+		best := v.bestEtcd(r)
+		return best != "" && best != record.Etcd34
+	})
 	for _, r := range rows {
 		if v.of(record.Pando, r).Rounds == 0 {
 			continue
 		}
-		etcd, version := v.bestEtcd(r), ""
+		etcd, etcdVersion, version := v.bestEtcd(r), "", ""
+		if namesEtcd {
+			etcdVersion = strings.TrimPrefix(etcd, "etcd ")
+		}
 		if len(v.versions()) > 1 {
 			version = v.versionOf(r.measure)
 		}
-		t.add(append(cells(r, etcd), strings.TrimPrefix(etcd, "etcd "), version)...)
+		t.add(append(cells(r, etcd), etcdVersion, version)...)
 	}
 	return t.String()
 }
