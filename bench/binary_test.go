@@ -283,6 +283,7 @@ func TestTwoEndpoints(t *testing.T) {
 
 // TestSecure: over TLS, to a server that asks for a password.
 func TestSecure(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	ca := certs.NewAuthority(t, "ca")
 	pair := ca.Sign(t, certs.Leaf{Name: "server"})

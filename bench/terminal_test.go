@@ -7,12 +7,14 @@ import (
 	"regexp"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/shell"
 )
 
 // TestProgressBar: on a terminal there is a bar while a run lasts, and nothing of it afterwards.
 func TestProgressBar(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	master, slave := shell.Terminal(t)

@@ -14,6 +14,7 @@ import (
 
 // The server keeps its old pair, and would not survive a restart.
 func TestStatusOfARenewalWithoutItsKey(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	ca := certs.NewAuthority(t, "ca")
 	pair, renewed := ca.Sign(t, certs.Leaf{}), ca.Sign(t, certs.Leaf{})

@@ -99,6 +99,7 @@ func TestLateElectionFailsNoRequest(t *testing.T) {
 
 // The first founder has raised its term in vain campaigns, and the others have begun without it.
 func TestEarlyFounderJoinsALeaderOfALowerTerm(t *testing.T) {
+	need.Long(t)
 	run(t, usual(3), func(c *cluster) {
 		first := c.members[0]
 		c.isolate(first)

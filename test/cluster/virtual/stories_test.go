@@ -101,6 +101,7 @@ func TestMemberOfAnotherFoundingStaysOut(t *testing.T) {
 
 // Two members bootstrap an empty cluster beneath their mount points, before the third has booted.
 func TestSurvivorOutlastsLateDisks(t *testing.T) {
+	need.Long(t)
 	run(t, usual(3), func(c *cluster) {
 		survivor, late := c.members[0], c.members[1:]
 		c.pass(5) // all have the founding's mark

@@ -24,6 +24,7 @@ var oneForEachAPI = []string{"v3 protects a share", "v2 protects a share"}
 
 // A member that is cut off admits requests by rules that have changed since. None gets through.
 func TestRequestsThatALaggingMemberAdmitted(t *testing.T) {
+	need.Long(t)
 	for _, name := range oneForEachAPI {
 		t.Run(name, restrictions[name].imposeBehindAMember)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"pando/test/harness/certs"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -31,6 +32,7 @@ func awaitStatus(t *testing.T, s *server.Server, a *authorities, texts ...string
 }
 
 func TestNothingExpiresUnannounced(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newAuthorities(t)
 	old := func(ca *certs.Authority, name string, left time.Duration) certs.Pair {
