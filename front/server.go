@@ -77,7 +77,8 @@ type Server struct {
 	parkedWorkers, heldWorkers workers
 	// bulkWorkers continue the parked responses that have more to write than fits into one turn.
 	bulkWorkers workers
-	// longBodies has an element for each request that is longer than readBufferSize. Further requests wait.
+	// longBodies limits how many requests longer than readBufferSize are served at once. Each element
+	// is the place of one such request. A paused upload has no place: see readBody.
 	longBodies chan struct{}
 	// parkAfter is the constant of that name, except in tests.
 	parkAfter time.Duration

@@ -77,7 +77,8 @@ func (b *blobs) Write(p []byte) (int, error) {
 	return len(p), b.send(p)
 }
 
-// send has encoded the blob when it returns.
+// send sends one blob, which the caller may reuse afterwards. It disconnects a client that misses the
+// blob's deadline, or that stalls while it holds up another request.
 func (b *blobs) send(blob []byte) error {
 	deadline := b.schedule.Next(len(blob), pace.Timeout)
 	late := time.AfterFunc(time.Until(deadline), func() { b.account.Cut(tooSlow) })

@@ -76,14 +76,14 @@ func (g *Guard) Enter(ctx context.Context, c Cost, identify func() turns.Client)
 	if c.Free() {
 		return func() {}, nil
 	}
-	if c == Rewrite { // the database cannot be rewritten while an old state is held
+	if c == Rewrite { // stalled downloads end, because a defragmentation cannot begin beside a download
 		g.queues[Backup].AbortStalled()
 		g.queues[Snapshot].AbortStalled()
 	}
 	return g.queues[c].Enter(ctx, identify)
 }
 
-// Writing is turns.Queue.Writing for a request whose cost Streams.
+// Writing is turns.Queue.Writing for the places of a cost. Requests call it if c.Streams is true.
 func (g *Guard) Writing(c Cost, abort func()) (done func()) { return g.queues[c].Writing(abort) }
 
 // AllowRoot admits a client that proves to be a root. Without passwords there is none.

@@ -9,8 +9,9 @@ import (
 	"pando/store"
 )
 
-// accepted says which passwords of a name a check accepts. The work of a check does not depend on the
-// name, so that its duration reveals no user: v2Password and eitherRootPassword both run bcrypt twice.
+// accepted says which of a user's passwords a check accepts. Where the roots of both APIs are admitted,
+// the user's name decides between v2Password and eitherRootPassword. Both kinds run bcrypt twice for a
+// wrong password, so the time of a refusal does not reveal who is a root of v3.
 type accepted int
 
 const (
@@ -59,7 +60,7 @@ func (g *Guard) checkPassword(ctx context.Context, v *store.View, c auth.Credent
 }
 
 func (g *Guard) hasPassword(v *store.View, name, password string, kind accepted) bool {
-	inV3 := g.o.V3.HasPassword(name, password)
+	inV3 := g.o.V3.HasPassword(name, password) // v2Password ignores the result, but has to take as long
 	switch kind {
 	case v3Password:
 		return inV3
@@ -68,7 +69,7 @@ func (g *Guard) hasPassword(v *store.View, name, password string, kind accepted)
 	}
 	user, unknown := g.o.V2.User(v, name)
 	if unknown != nil {
-		return g.o.V2.IsRootPassword(v, name, password) // false, after the time of a check
+		return g.o.V2.IsRootPassword(v, name, password) // always false, but as slow as a real check
 	}
 	return bcrypt.CompareHashAndPassword([]byte(user.Password), []byte(password)) == nil
 }
