@@ -51,6 +51,12 @@ func Release15(t testing.TB) string {
 	return released(t, "a091e206e0f9402cdb5c542d8c53aadfce1b5781", "PANDO_TEST_RELEASE_1_5")
 }
 
+// Release16 is Release for Pando 1.6.0, which PANDO_TEST_RELEASE_1_6 names.
+func Release16(t testing.TB) string {
+	t.Helper()
+	return released(t, "2f51183a15ae6f5236d002d2a8553feab8d4631e", "PANDO_TEST_RELEASE_1_6")
+}
+
 // ReleaseBeforeV3 is Release for the Pando without the v3 API, which PANDO_TEST_BEFORE_V3 names.
 func ReleaseBeforeV3(t testing.TB) string {
 	t.Helper()
