@@ -1,0 +1,37 @@
+// Package logmark has the log fields that say how a line appears among the recent warnings of
+// `pando status`. The log itself prints none of the marks.
+//
+// A warning or an error needs no mark to appear there, with its fields. So no such line may have a
+// key's value, a password, a token or a query string. Lines with equal messages form one entry,
+// even if their fields differ, so a name that tells two events apart belongs in the message.
+package logmark
+
+import (
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+)
+
+// The marks can be combined, and can be given to Logger.With.
+var (
+	// Keep lists a line of the level INFO.
+	Keep = mark("keep")
+	// Routine lists an INFO line that a healthy cluster logs too, such as a start or an election.
+	// Plain `pando status` prints no list if it would have only such lines.
+	Routine = mark("routine")
+	// Clients is for a line about clients and keys, and for any line that a stranger can cause.
+	// These lines have their own list, so that they cannot push out the lines about members.
+	Clients = mark("clients")
+	// Separate gives a line its own entry, even if its message is a repeat.
+	Separate = mark("separate")
+	// Omit leaves a warning or an error out of the list.
+	Omit = mark("omit")
+)
+
+func mark(name string) zap.Field { return zap.Field{Key: name, Type: zapcore.SkipType} }
+
+// AdviceKey names the field that Advice returns.
+const AdviceKey = "advice"
+
+// Advice returns a field that only the log shows. It is for advice that would do harm once the
+// trouble is over.
+func Advice(text string) zap.Field { return zap.String(AdviceKey, text) }
