@@ -1,17 +1,17 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"strconv"
 
-	"go.uber.org/zap"
-
 	"pando/auth"
 	"pando/eventhistory"
 	"pando/internal/cluster/peer"
 	"pando/internal/member/outcome"
+	"pando/internal/ports/refusals"
 	"pando/store"
 )
 
@@ -28,7 +28,7 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	}
 	switch {
 	case errors.Is(err, errNotServed):
-		http.Error(w, err.Error(), http.StatusNotFound)
+		h.notServed(w, r)
 		return http.StatusNotFound
 	case errors.Is(err, auth.ErrDenied):
 		v2, status = store.NewError(store.CodeUnauthorized, causeCredentials, 0), http.StatusUnauthorized
@@ -38,16 +38,16 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 		status = v2.Status()
 	case errors.As(err, &cleared):
 		v2 = store.NewError(store.CodeIndexCleared, cleared.Error(), cleared.Index)
-		status = v2.Status()
+		status, err = v2.Status(), v2
 	case failure != nil:
 		h.failOver(w, r, failure)
 		v2, status = store.NewError(store.CodeRaftInternal, failure.Cause, 0), failure.Status
 	case mustCutConnection(err):
 		panic(http.ErrAbortHandler)
 	default:
-		h.Logger.Error("request failed", zap.String("method", r.Method), zap.Error(err))
 		v2 = store.NewError(store.CodeRaftInternal, err.Error(), 0)
 	}
+	h.logRefusal(r, refusals.V2(err, status))
 	failed, _ := errors.AsType[*opError](err)
 	h.writeError(w, r, v2, status, failed)
 	return status
@@ -90,34 +90,44 @@ func (h *handler) failMessage(w http.ResponseWriter, r *http.Request, err error)
 	var record *auth.Error
 	var refused *peer.Refusal
 	failure := failureOf(err)
+	status, message := http.StatusInternalServerError, "Internal Server Error"
 	switch {
 	case errors.Is(err, errNotServed):
-		http.Error(w, err.Error(), http.StatusNotFound)
+		h.notServed(w, r)
+		return
 	case errors.As(err, &change):
-		writeMessage(w, change.Status, change.Message)
+		status, message = change.Status, change.Message
 	case errors.As(err, &refused): // by a feature that serves a route itself
-		writeMessage(w, refused.Status, refused.Message)
+		status, message = refused.Status, refused.Message
 	case errors.As(err, &record):
-		writeMessage(w, record.Status, record.Message)
+		status, message = record.Status, record.Message
 	case errors.Is(err, auth.ErrDenied):
-		writeMessage(w, http.StatusUnauthorized, causeCredentials)
+		status, message = http.StatusUnauthorized, causeCredentials
 	case errors.Is(err, auth.ErrBusy):
-		writeMessage(w, http.StatusServiceUnavailable, causeTooMany)
+		status, message = http.StatusServiceUnavailable, causeTooMany
 	case failure != nil && failure.Status != http.StatusInternalServerError:
 		h.failOver(w, r, failure)
-		writeMessage(w, failure.Status, failure.Cause)
+		status, message = failure.Status, failure.Cause
 	case failure != nil && isEnrollment(r): // etcd has no such routes, and their requests can be repeated
-		writeMessage(w, http.StatusServiceUnavailable, failure.Cause)
+		status, message = http.StatusServiceUnavailable, failure.Cause
 	case mustCutConnection(err):
 		panic(http.ErrAbortHandler)
-	default:
-		text := "request failed"
-		if !isRead(r) {
-			text += ": the change was not made, or its outcome is unknown"
-		}
-		h.Logger.Error(text, zap.String("method", r.Method), zap.String("path", r.URL.Path), zap.Error(err))
-		writeMessage(w, http.StatusInternalServerError, "Internal Server Error")
 	}
+	h.logRefusal(r, refusals.V2(err, status))
+	writeMessage(w, status, message)
+}
+
+// notServed answers a request while the v2 API is off.
+func (h *handler) notServed(w http.ResponseWriter, r *http.Request) {
+	h.logRefusal(r, refusals.V2Off)
+	http.Error(w, errNotServed.Error(), http.StatusNotFound)
+}
+
+func (h *handler) logRefusal(r *http.Request, why refusals.Reason) {
+	h.refusals.Write(h.Logger, why, func() refusals.Request {
+		who := credentialsOf(r)
+		return refusals.Request{Method: r.Method, Path: r.URL.Path, From: who.From, User: cmp.Or(who.User, who.Certified)}
+	})
 }
 
 // writeError writes an error. Its index is the etcd index if the store found the error, else 0.

@@ -12,6 +12,7 @@ import (
 	"pando/internal/guard/budget"
 	"pando/internal/member/txn"
 	"pando/internal/ports/ability"
+	"pando/internal/ports/refusals"
 	"pando/slowlog"
 )
 
@@ -25,6 +26,7 @@ type handler struct {
 	clusterID    []string // the header's value
 	bodies       allowance
 	slow         *slowlog.Log
+	refusals     refusals.Log
 	keysAnswered func(method string, status int, took time.Duration)
 }
 

@@ -134,7 +134,7 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 		fields = append(fields, zap.Duration("password", p.password))
 	}
 	if p.timing != (Timing{}) {
-		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
+		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync+network", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
 	} else if p.status >= http.StatusInternalServerError {
 		fields = append(fields, slowlog.Unanswered())
 	}

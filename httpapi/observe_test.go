@@ -89,7 +89,7 @@ func TestSlowRequests(t *testing.T) {
 	if n := logs.Len(); n != 0 {
 		t.Fatalf("%d lines about requests that are not slow: %v", n, logs.All())
 	}
-	const burst, writes = 10, 20
+	const burst, writes = 30, 100
 	for range writes {
 		g.do("PUT", "/v2/keys/a", "value=1")
 	}
@@ -102,7 +102,7 @@ func TestSlowRequests(t *testing.T) {
 	fields := line.ContextMap()
 	for name, want := range map[string]any{
 		"method": "PUT", "path": "/v2/keys/a", "status": int64(201), "took": 3 * time.Second, "request": time.Duration(0),
-		"queue": time.Second, "fsync": 1500 * time.Millisecond, "apply": 500 * time.Millisecond, "log": 3 * time.Second, "encode": time.Duration(0),
+		"queue": time.Second, "fsync+network": 1500 * time.Millisecond, "apply": 500 * time.Millisecond, "log": 3 * time.Second, "encode": time.Duration(0),
 	} {
 		if fields[name] != want {
 			t.Errorf("%s is %v, want %v", name, fields[name], want)

@@ -222,7 +222,7 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 		fields = append(fields, zap.Duration("password", ctx.password))
 	}
 	if t := ctx.timing; t != (Timing{}) {
-		fields = append(fields, zap.Duration("queue", t.Queue), zap.Duration("fsync", t.Commit), zap.Duration("apply", t.Apply))
+		fields = append(fields, zap.Duration("queue", t.Queue), zap.Duration("fsync+network", t.Commit), zap.Duration("apply", t.Apply))
 	} else if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
 		fields = append(fields, slowlog.Unanswered())
 	}

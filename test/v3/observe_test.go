@@ -19,7 +19,7 @@ func TestObserved(t *testing.T) {
 	if _, err := client.Put(t.Context(), "observed", strings.Repeat("x", 1<<20)); err != nil {
 		t.Fatal(err)
 	}
-	s.AwaitLog(t, `"method": "/etcdserverpb.KV/Put", "key": "observed"`, `"fsync": `)
+	s.AwaitLog(t, `"method": "/etcdserverpb.KV/Put", "key": "observed"`, `"fsync+network": `)
 	text := server.Get(t, s.Endpoint+"/metrics")
 	for _, line := range []string{
 		`grpc_server_handled_total{grpc_code="OK",grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} 1`,
