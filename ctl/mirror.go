@@ -26,6 +26,10 @@ const (
 	waitingEvents = 64
 )
 
+// errReshaped stands for an event that cannot be repeated as it is. Like keyspace.ErrGap, it makes
+// the mirror compare both sides again.
+var errReshaped = errors.New("a directory of the source was removed or replaced")
+
 func mirror(f *flags) action {
 	once := f.Bool("once", false, "Copy what is there now, and end.")
 	prune := f.Bool("prune", false, "Remove at the destination what is not, or no longer, at the source.")
@@ -70,15 +74,18 @@ func (m *mirroring) run(ctx context.Context) error {
 		if err == nil && !m.once {
 			err = m.follow(ctx, copied)
 		}
-		if !errors.Is(err, keyspace.ErrGap) {
+		if !errors.Is(err, keyspace.ErrGap) && !errors.Is(err, errReshaped) {
 			return err
 		}
 		fmt.Fprintf(m.s.err, "warning: %v; comparing both sides again\n", err)
 	}
 }
 
-// mayRemove reports whether a node at the destination goes when the source lacks it.
-func (m *mirroring) mayRemove(key string) bool { return m.prune && (key != m.to.dir || m.to.Flat()) }
+// mayRemove reports whether a node at the destination goes when the source lacks it. The
+// destination's own directory stays, unless it would expire and take later keys along.
+func (m *mirroring) mayRemove(n *client.Node) bool {
+	return m.prune && (n.Key != m.to.dir || !n.Dir || keyspace.Expires(n))
+}
 
 // follow repeats each change of the source at the destination.
 func (m *mirroring) follow(ctx context.Context, copied *client.Response) error {
@@ -135,15 +142,31 @@ func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) 
 	}
 }
 
-func (m *mirroring) write(ctx context.Context, events []*client.Response) error {
+// writesFor translates the source's events into writes at the destination.
+func (m *mirroring) writesFor(events []*client.Response) ([]keyspace.Write, error) {
 	var writes []keyspace.Write
 	for _, event := range events {
 		w := keyspace.Write{Node: m.s.movedNode(event.Node, m.from.dir, m.to.dir), Remove: keyspace.IsRemoval(event)}
-		if !w.Remove || m.mayRemove(w.Key) && keyspace.Within(event.Node.Key, m.from.dir) {
+		if w.Remove && event.PrevNode != nil {
+			w.Dir = event.PrevNode.Dir // the node of an expiry may not say so
+		}
+		switch {
+		case w.Remove && !m.prune:
+		case w.Remove && w.Dir && keyspace.Within(m.from.dir, event.Node.Key):
+			return nil, errReshaped // v2 sends no events for the directory's contents
+		case keyspace.Within(event.Node.Key, m.from.dir):
 			writes = append(writes, w)
 		}
 	}
-	err := m.insist(ctx, func() error {
+	return writes, nil
+}
+
+func (m *mirroring) write(ctx context.Context, events []*client.Response) error {
+	writes, err := m.writesFor(events)
+	if err != nil {
+		return err
+	}
+	err = m.insist(ctx, func() error {
 		if err := m.to.checkIndex(ctx); err != nil { // the writes would raise the index again
 			return err
 		}
@@ -151,6 +174,9 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 		writes = writes[written:]
 		return err
 	})
+	if m.prune && keyspace.IsWrongKind(err) {
+		return errReshaped
+	}
 	if err != nil {
 		return err
 	}

@@ -60,12 +60,12 @@ func (m *mirroring) readSource(ctx context.Context, cluster string) (*keyspace.L
 	if err == nil && !m.from.Flat() {
 		l = m.withoutHidden(l)
 	}
-	missing, ok := errors.AsType[*client.Error](err)
+	missing, _ := errors.AsType[*client.Error](err)
 	switch {
 	case err == nil && m.from.dir == keyspace.Root && l.Count == 0 && m.prune && !emptied(l.Index):
 		// The root is never missing.
 		return nil, &failure{status: statusRefused, text: "Error:  the source has no keys, so --prune would remove all"}
-	case !ok || missing.Code != client.CodeKeyNotFound:
+	case !keyspace.IsMissing(err):
 		return l, err
 	case emptied(missing.Index):
 	case m.once || m.prune:
@@ -127,7 +127,7 @@ func (m *mirroring) writeDifferences(ctx context.Context, source *keyspace.Listi
 	}
 	c := comparison{space: m.to, have: there, want: tracked, count: source.Count, expiryCounts: true}
 	c.allowed = func(ch change) bool {
-		return ch.sign != '-' || (m.mayRemove(ch.Key) && !source.Denied(keyspace.Move(ch.Key, m.to.dir, m.from.dir)))
+		return ch.sign != '-' || (m.mayRemove(ch.Node) && !source.Denied(keyspace.Move(ch.Key, m.to.dir, m.from.dir)))
 	}
 	if m.prune && !m.to.Flat() { // a key may have to replace a directory, or the reverse
 		summary, err = m.s.replace(ctx, "copying", c, client.Whatever)

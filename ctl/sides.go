@@ -40,7 +40,7 @@ func (s *side) checkIndex(ctx context.Context) error {
 		index = r.Index
 	case !v3conn.Refused(err):
 		return err
-	case refused.Code == client.CodeKeyNotFound:
+	case keyspace.IsMissing(err):
 		index = refused.Index
 	default: // a refusal that matters also stops the watch or the next write
 		return nil

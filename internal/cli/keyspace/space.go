@@ -138,6 +138,17 @@ type FollowOptions struct {
 	TTLs   bool // as in ReadOptions
 }
 
+// IsMissing reports whether a read has found no key. If one of the directories above has become a
+// key, v2 says "Not a directory" instead of "Key not found".
+func IsMissing(err error) bool {
+	return client.IsCode(err, client.CodeKeyNotFound) || client.IsCode(err, client.CodeNotDir)
+}
+
+// IsWrongKind reports whether a write has met a directory in place of a key, or the reverse.
+func IsWrongKind(err error) bool {
+	return client.IsCode(err, client.CodeNotFile) || client.IsCode(err, client.CodeNotDir)
+}
+
 // ErrGap is part of the error after which a mirror has to compare both sides again.
 var ErrGap = errors.New("changes were missed")
 

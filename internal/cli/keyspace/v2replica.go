@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"pando/client"
@@ -16,23 +17,29 @@ type v2Replica struct {
 	ttls map[string]expiry
 }
 
-// expiry is when a key goes at the destination, and how early that is looked at. The zero value is: now.
+// expiry is when a node goes at the destination. Without an end, the node is looked at next time.
 type expiry struct {
-	end  time.Time
-	half time.Duration
+	end    time.Time
+	notice time.Duration // how long before the end the source is looked at
+	dir    bool
 }
 
-func expiryOf(ttl int64) expiry {
-	d := time.Duration(ttl) * time.Second
-	return expiry{time.Now().Add(d), d / 2}
+func expiryOf(n *client.Node) expiry {
+	ttl := time.Duration(n.TTL) * time.Second
+	return expiry{end: time.Now().Add(ttl), notice: ttl / 2, dir: n.Dir}
 }
+
+// lostContents reports whether the node is a directory that has expired, and taken its keys along.
+func (e expiry) lostContents() bool { return e.dir && !e.end.IsZero() && time.Now().After(e.end) }
+
+var errLostContents = fmt.Errorf("%w: a directory has expired at the destination, and lives on at the source", ErrGap)
 
 // Replica implements Space.
 func (v *V2) Replica(m Mirror) Replica { return &v2Replica{v, m, map[string]expiry{}} }
 
 func (r *v2Replica) Track(_ context.Context, n *client.Node) error {
 	if n.TTL > 0 {
-		r.ttls[n.Key] = expiry{} // looked at once all is there
+		r.ttls[n.Key] = expiry{dir: n.Dir} // looked at once all is there
 	}
 	return nil
 }
@@ -47,13 +54,17 @@ func (r *v2Replica) Repeat(ctx context.Context, writes []Write) (int, error) {
 }
 
 func (r *v2Replica) repeat(ctx context.Context, w Write) error {
+	tracked := r.ttls[w.Key]
 	delete(r.ttls, w.Key)
 	if w.Remove {
 		_, err := r.Delete(ctx, w.Key, client.DeleteOptions{Recursive: w.Dir})
 		return WriteOptions{}.finish(w, err)
 	}
+	if tracked.lostContents() && w.ModifiedIndex != w.CreatedIndex { // a new directory has no contents
+		return errLostContents
+	}
 	if w.TTL > 0 {
-		r.ttls[w.Key] = expiryOf(w.TTL)
+		r.ttls[w.Key] = expiryOf(w.Node)
 	}
 	there, err := r.Get(ctx, w.Key, client.GetOptions{Quorum: true})
 	if err == nil && w.Dir && !there.Node.Dir { // setdir has overwritten the key
@@ -69,35 +80,65 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 // Refresh looks at a key as soon as half of its time is over.
 func (r *v2Replica) Refresh(ctx context.Context) error {
 	for key, e := range r.ttls {
-		if time.Until(e.end) > e.half {
+		if time.Until(e.end) > e.notice {
 			continue
 		}
-		source, err := r.Source.Get(ctx, Move(key, r.To, r.From), client.GetOptions{})
-		if client.IsCode(err, client.CodeKeyNotFound) || err == nil && TTLOfCopy(source.Node) == 0 {
-			delete(r.ttls, key) // an event says so, too
-			continue
-		}
-		if err != nil {
+		// The source may be ahead of the events, which will then resolve a conflict of kinds.
+		if err := r.refresh(ctx, key, e); err != nil && !IsWrongKind(err) {
 			return err
 		}
-		source.Node.Key, source.Node.TTL = key, TTLOfCopy(source.Node)
-		if err := r.prolong(ctx, source.Node); err != nil {
-			return err
-		}
-		r.ttls[key] = expiryOf(source.Node.TTL)
 	}
 	return nil
 }
 
-// prolong gives what is at the destination the TTL of the source. What is gone is written again.
+func (r *v2Replica) refresh(ctx context.Context, key string, e expiry) error {
+	source, err := r.Source.Get(ctx, Move(key, r.To, r.From), client.GetOptions{})
+	gone := IsMissing(err) || (err == nil && source.Node.Dir != e.dir)
+	switch {
+	case gone && e.dir && time.Now().Before(e.end):
+		// A new key can bring the directory back without a TTL, and no event would say so.
+		e.notice /= 2
+		r.ttls[key] = e
+		return nil
+	case gone:
+		delete(r.ttls, key)
+		return nil
+	case err != nil:
+		return err
+	case e.lostContents():
+		delete(r.ttls, key)
+		return errLostContents
+	}
+	n := source.Node
+	n.Key, n.TTL = key, TTLOfCopy(n)
+	next := expiryOf(n)
+	if n.Dir && n.TTL == 0 {
+		err = r.write(ctx, Write{Node: n})
+	} else {
+		err = r.prolong(ctx, n)
+	}
+	switch {
+	case err != nil:
+	case n.TTL == 0:
+		delete(r.ttls, key)
+	default:
+		r.ttls[key] = next
+	}
+	return err
+}
+
+// prolong gives what is at the destination the TTL of the source. A key that is gone is written again.
 func (r *v2Replica) prolong(ctx context.Context, n *client.Node) error {
 	if n.TTL == 0 {
 		return nil
 	}
 	o := client.SetOptions{TTL: time.Duration(n.TTL) * time.Second, Exist: client.Present, Dir: n.Dir, Refresh: !n.Dir}
 	_, err := r.Set(ctx, n.Key, "", o)
-	if client.IsCode(err, client.CodeKeyNotFound) {
-		return r.write(ctx, Write{Node: n})
+	switch {
+	case !client.IsCode(err, client.CodeKeyNotFound):
+		return err
+	case n.Dir:
+		return errLostContents
 	}
-	return err
+	return r.write(ctx, Write{Node: n})
 }

@@ -1,0 +1,158 @@
+//go:build long
+
+package ctl_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"pando/client"
+	"pando/internal/cli/keyspace"
+	"pando/test/harness/must"
+	"pando/test/harness/seeds"
+	"pando/test/harness/server"
+	"pando/test/harness/timing"
+)
+
+// mirrored is a running mirror from /top/from to /to, within one server.
+type mirrored struct {
+	*testing.T
+	space  keyspace.Space
+	server *server.Server
+	mirror *server.Server
+}
+
+// startMirrored runs the lines, and then starts the mirror.
+func startMirrored(t *testing.T, v3, prune bool, lines ...string) mirrored {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	run(t, s, lines...)
+	mirror := launch(t, "mirror", fmt.Sprint("--v3=", v3), fmt.Sprint("--prune=", prune),
+		s.Endpoint+"/top/from", s.Endpoint+"/to")
+	mirror.AwaitLog(t, " created")
+	return mirrored{t, spaceOf(t, s, v3, ""), s, mirror}
+}
+
+// contents describes each node in dir. A missing directory equals an empty directory.
+func (m mirrored) contents(dir string) map[string]string {
+	all := map[string]string{}
+	l, err := m.space.Read(m.Context(), dir, keyspace.ReadOptions{GetOptions: client.GetOptions{Recursive: true}})
+	if keyspace.IsMissing(err) {
+		return all
+	}
+	must.Succeed(m, err)
+	for n, err := range l.Sorted {
+		must.Succeed(m, err)
+		if n.Key != dir || !n.Dir || keyspace.Expires(n) {
+			all[strings.TrimPrefix(n.Key, dir)] = fmt.Sprintf("%q dir=%t ttl=%t", n.Value, n.Dir, keyspace.Expires(n))
+		}
+	}
+	return all
+}
+
+func (m mirrored) converges() {
+	m.Helper()
+	server.Await(m, "both sides are the same", server.Patience, func() error {
+		want, got := m.contents("/top/from"), m.contents("/to")
+		if !maps.Equal(want, got) {
+			return fmt.Errorf("the source has %v, the destination %v", want, got)
+		}
+		return nil
+	})
+}
+
+// writeAtRandom changes the source, a directory above it, or a neighbour with a similar name.
+func (m mirrored) writeAtRandom(random *rand.Rand) {
+	names := strings.Fields("/top /top/fr /top/from /top/from/a /top/from/b /top/from/a/a /top/from/a/b /top/from/b/a")
+	key := names[random.IntN(len(names))]
+	o := client.SetOptions{TTL: []time.Duration{0, 0, time.Second, time.Hour}[random.IntN(4)]}
+	var err error
+	kind := random.IntN(6)
+	switch {
+	case kind < 2:
+		_, err = m.space.Delete(m.Context(), key, client.DeleteOptions{Recursive: true})
+	case kind == 2 && !m.space.Flat():
+		o.Dir, o.Exist = true, []client.Exist{client.Whatever, client.Present}[random.IntN(2)]
+		_, err = m.space.Set(m.Context(), key, "", o)
+	default:
+		_, err = m.space.Set(m.Context(), key, fmt.Sprint(random.IntN(100)), o)
+	}
+	if err != nil && !errors.As(err, new(*client.Error)) {
+		m.Fatal(err)
+	}
+}
+
+func TestMirrorConvergesAfterAnyHistory(t *testing.T) {
+	t.Parallel()
+	for _, v3 := range []bool{false, true} {
+		t.Run(fmt.Sprint("v3=", v3), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seeds.Of(t), 0))
+			m := startMirrored(t, v3, true, fmt.Sprintf("--v3=%t set /top/from/a 1", v3))
+			burst := func() {
+				for range 1 + random.IntN(8) {
+					m.writeAtRandom(random)
+				}
+			}
+			for range 60 {
+				burst()
+				miss(m.mirror, burst)
+				m.converges()
+			}
+		})
+	}
+}
+
+func TestMirrorFollowsTheExpiryOfADirectoryAbove(t *testing.T) {
+	m := startMirrored(t, false, true, "set /top/from/old 1")
+	run(t, m.server, "updatedir --ttl 1 /top")
+	server.Until(t, "the copy is empty", func() bool { return len(m.contents("/to")) == 0 })
+	run(t, m.server, "ls /to", "set /top/from/new 1")
+	m.converges()
+}
+
+func TestMirrorRepeatsOrdinaryRemovalsWithoutComparing(t *testing.T) {
+	m := startMirrored(t, false, true, "set /top/from/a/k 1", "set /top/fr/k 1")
+	miss(m.mirror, func() { run(t, m.server, "rm -r /top/from/a", "rm -r /top/fr", "set /top/from/b 1") })
+	m.converges()
+	if strings.Contains(m.mirror.Log(), "warning") {
+		t.Error(m.mirror.Log())
+	}
+}
+
+func TestMirrorWithoutPruneKeepsADeletedSource(t *testing.T) {
+	m := startMirrored(t, false, false, "set /top/from/old 1")
+	run(t, m.server, "rm -r /top", "set /top/from/new 1")
+	server.Until(t, "the copy has both keys", func() bool { return len(m.contents("/to")) == 2 })
+}
+
+// The source's directory loses its TTL while the mirror is paused, so only the copy expires.
+func TestMirrorRestoresADirectoryThatExpiredTooEarly(t *testing.T) {
+	m := startMirrored(t, false, false, "mkdir /top/from")
+	timing.Outrun(t, 2*time.Second, func(ttl *timing.Timer) (err error) {
+		const dir = "/top/from/d"
+		run(t, m.server, "set "+dir+"/k 1", fmt.Sprintf("updatedir --ttl %s %s", ttl.Length, dir))
+		m.converges()
+		miss(m.mirror, func() {
+			_, _, err = try(t, m.server.Endpoint, "updatedir --ttl 0 "+dir)
+			server.Until(t, "the copy expires", func() bool { return len(m.contents("/to")) == 0 })
+		})
+		return err
+	})
+	m.converges()
+}
+
+// The directory comes back without an event of its own, and so must not keep the old TTL.
+func TestMirrorDropsTheTTLOfARecreatedDirectory(t *testing.T) {
+	m := startMirrored(t, false, false, "mkdir /top/from")
+	run(t, m.server, "mkdir --ttl 3 /top/from/d")
+	m.converges()
+	_, err := m.space.Delete(t.Context(), "/top/from", client.DeleteOptions{Recursive: true})
+	must.Succeed(t, err)
+	run(t, m.server, "set /top/from/d/k 1")
+	m.converges()
+}
