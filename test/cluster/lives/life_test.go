@@ -186,6 +186,8 @@ func (l *life) binary(p program) cluster.Binary {
 		return cluster.Binary{Path: server.Release14(l.t)}
 	case release15:
 		return cluster.Binary{Path: server.Release15(l.t)}
+	case release16:
+		return cluster.Binary{Path: server.Release16(l.t)}
 	}
 	return cluster.Binary{Path: server.Build(l.t)}
 }
@@ -200,7 +202,7 @@ func (l *life) launch(members ...*member) {
 		switch m.program {
 		case etcd: // by default it refuses membership changes for 5 s after a start
 			args = append(args, "--strict-reconfig-check=false")
-		case current, release11, release12, release14, release15:
+		case current, release11, release12, release14, release15, release16:
 			args = append(args, "--corrupt-check-time=500ms")
 		}
 		if m.program == current {

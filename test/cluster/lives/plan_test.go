@@ -17,6 +17,7 @@ const (
 	release12 program = "1.2.0"
 	release14 program = "1.4.0"
 	release15 program = "1.5.0"
+	release16 program = "1.6.0"
 	current   program = "this version"
 	mixed     program = "both versions"            // of a cluster during its upgrade from 1.0.0
 	beside    program = "etcd beside this version" // of a cluster until its move is finished

@@ -19,7 +19,7 @@ func (l *life) allowTransactions(s step) {
 }
 
 func (p program) transacts() bool {
-	return slices.Contains([]program{current, release12, release14, release15}, p)
+	return slices.Contains([]program{current, release12, release14, release15, release16}, p)
 }
 
 // transact makes several of a writer's changes in one v2 transaction. So no backup may have a part.

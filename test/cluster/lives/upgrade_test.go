@@ -25,6 +25,7 @@ func TestUpgradeFrom11(t *testing.T) { upgradeFrom(t, release11) }
 func TestUpgradeFrom12(t *testing.T) { upgradeFrom(t, release12) }
 func TestUpgradeFrom14(t *testing.T) { upgradeFrom(t, release14) }
 func TestUpgradeFrom15(t *testing.T) { upgradeFrom(t, release15) }
+func TestUpgradeFrom16(t *testing.T) { upgradeFrom(t, release16) }
 
 // upgradeFrom upgrades a cluster of a release member by member under the same load, and takes it
 // back. The members keep their command lines.
