@@ -14,9 +14,10 @@ import (
 const (
 	nextFix      = "remove the obstacles above, and run `pando migrate check` again"
 	nextStatus   = "pando migrate status"
-	nextAsk      = "pando migrate check --endpoints URL    # while etcd runs, to learn the patch levels"
+	nextAsk      = "pando migrate check --endpoints URL    # at a running member, to learn the patch levels. If none runs, start pando on all with etcd's flags"
 	nextLearner  = "ETCDCTL_API=3 etcdctl member add pando1 --learner --peer-urls=PEER-URL    # an optional trial; then start pando with the variables that it prints"
-	nextExchange = "systemctl stop etcd    # on one member; start pando with the same flags, wait for /health, and go on to the next"
+	nextExchange = "systemctl stop etcd    # on one member, first on any that is down; start pando with the same flags, wait for /health, and go on to the next"
+	nextSilent   = "start pando on %s with etcd's flags, and wait for /health    # only then stop etcd on another member"
 	nextStop     = "systemctl stop etcd    # on all members; copy their data directories, then start pando on each with the same flags"
 	nextRestart  = "systemctl stop etcd    # a single server moves in one restart: copy its data directory, then start pando with the same flags"
 )
@@ -45,7 +46,25 @@ func Judge(f Facts) Report {
 		r.Move, r.Next = Stopped, nextStop
 		r.Reasons = append(r.Reasons, "Pando runs in one cluster with etcd 2.3, 3.4 and 3.5, and with no other version")
 	}
+	if r.Move == Live || r.Move == Begun {
+		beginAtSilentMembers(f, &r)
+	}
 	return r
+}
+
+// beginAtSilentMembers puts the members that are down first in a live move.
+func beginAtSilentMembers(f Facts, r *Report) {
+	var silent []string
+	for _, m := range f.Members {
+		if f.Running && !m.Pando && m.Version == "" {
+			silent = append(silent, m.Name)
+			r.Reasons = append(r.Reasons, "member "+m.Name+" does not answer. If it is down, replace it first, "+
+				"because stopping another member could cost the quorum. If it is gone for good, remove it")
+		}
+	}
+	if len(silent) > 0 {
+		r.Next = fmt.Sprintf(nextSilent, strings.Join(silent, " and "))
+	}
 }
 
 // judgeEtcd3 is Judge for the versions that Pando can run beside.
@@ -56,9 +75,7 @@ func judgeEtcd3(f Facts, r *Report) {
 	for _, m := range f.Members {
 		var err error
 		switch {
-		case !f.Running:
-		case m.Version == "":
-			r.Reasons = append(r.Reasons, "member "+m.Name+" does not answer: start it or remove it first")
+		case !f.Running, m.Version == "":
 		case etcd3.Refusal(m.Version, f.ClusterVersion) != nil:
 			err = etcd3.Refusal(m.Version, f.ClusterVersion)
 		case f.V3Auth && !etcd3.ChecksRights(m.Version):
@@ -72,7 +89,7 @@ func judgeEtcd3(f Facts, r *Report) {
 	case len(r.Reasons) > 0:
 		r.Move, r.Next = Stopped, nextStop
 		return
-	case f.Running && len(f.Members) == 1:
+	case len(f.Members) == 1:
 		r.Move, r.Next = Live, nextRestart
 		return
 	case f.Running:

@@ -37,7 +37,11 @@ func TestJudge(t *testing.T) {
 		"an upgrade":        {running("3.4.0", false, "3.4.23", "3.5.33"), Stopped, "upgrade"},
 		"old rights":        {running("3.4.0", true, "3.4.23"), Stopped, "learner may join"},
 		"new rights":        {running("3.5.0", true, "3.5.30"), Live, ""},
-		"a silent member":   {running("3.5.0", false, "3.5.33", ""), Stopped, "does not answer"},
+		"a silent member":   {running("3.5.0", false, "3.5.33", ""), Live, "replace it first"},
+		"silent in 2.3":     {running("2.3.0", false, "2.3.8", "2.3.8", ""), Live, "replace it first"},
+		"silent, and early": {running("3.5.0", false, "3.5.2", ""), Stopped, "3.5.2"},
+		"silent, and begun": {running("3.5.0", false, "3.5.33", "pando", ""), Begun, "replace it first"},
+		"2.3's directory":   {Facts{ClusterVersion: "2.3.0", Members: []Member{{Name: "m"}}}, Live, ""},
 		"begun":             {running("3.4.0", false, "3.4.23", "pando"), Begun, ""},
 		"a directory":       {Facts{ClusterVersion: "3.4.0", V3Auth: true}, Live, "3.4.44"},
 		"damage":            {Facts{Obstacles: []string{"the log is damaged"}}, Impossible, "damaged"},
@@ -48,6 +52,13 @@ func TestJudge(t *testing.T) {
 		if reasons := strings.Join(r.Reasons, "\n"); r.Move != c.want || !strings.Contains(reasons, c.says) || c.says == "" && reasons != "" || r.Next == "" {
 			t.Errorf("%s: %+v", name, r)
 		}
+	}
+}
+
+func TestStoppedSingleServerNeedsNoSecondCheck(t *testing.T) {
+	r := Judge(Facts{ClusterVersion: "3.5.0", Members: []Member{{Name: "m"}}})
+	if r.Next != nextRestart || len(r.Reasons) > 0 {
+		t.Errorf("%+v", r)
 	}
 }
 

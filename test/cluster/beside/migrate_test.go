@@ -26,6 +26,20 @@ func run(t *testing.T, status int, command string, texts ...string) {
 	}
 }
 
+// The check names a member whose etcd is down, and a move that begins there keeps the quorum.
+func TestMoveBeginsAtTheMemberThatIsDown(t *testing.T) {
+	t.Parallel()
+	g := startEtcds(t, 3)
+	a, b, c := g.Members()[0], g.Members()[1], g.Members()[2]
+	g.agree()
+	c.Stop()
+	g.put(a, "k", "1")
+	run(t, 0, "migrate check --endpoints "+a.Endpoint, "can move live", "Next: start pando on "+c.Name+" ")
+	start(c, g.pando)
+	g.exchange(b, g.pando)
+	g.agree()
+}
+
 // TestCommands follows docs/migration.md: check, exchange, status, finish. Repeated exchanges keep
 // two copies of etcd's directory.
 func TestCommands(t *testing.T) {

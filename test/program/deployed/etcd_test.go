@@ -108,6 +108,20 @@ func TestServerWithItsOwnSettingsMoves(t *testing.T) {
 	says(t, m.Run("pando get /k; pando member list"), "kept", "name=a ", "clientURLs=http://10.0.0.1:2379")
 }
 
+func TestServerThatNoLongerStartsMoves(t *testing.T) {
+	_, machines := startMachines(t, 1)
+	m := machines[0]
+	installEtcd(m)
+	appendTo(m, "/etc/default/etcd", `ETCD_DATA_DIR="/var/lib/etcd/other"`,
+		`DAEMON_ARGS="--enable-v2 --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://10.0.0.1:2379"`)
+	m.Run("systemctl restart etcd; curl --fail http://127.0.0.1:2379/v2/keys/k -XPUT -d value=kept")
+	m.Run("ln -sf /bin/false /usr/bin/etcd; ! systemctl restart etcd")
+	install(t, m)
+	says(t, m.Run(manual.Block(t, "copy-unit-settings")), "This cluster can move")
+	m.Run(manual.Block(t, "move-etcd-data"))
+	says(t, m.Run("pando get /k; pando member list"), "kept", "name=a ", "clientURLs=http://10.0.0.1:2379")
+}
+
 // etcd ignores the ETCD_DATA_DIR of Debian's unit, where its first start has left a stale member.
 func TestServerWithAConfigurationFileMoves(t *testing.T) {
 	_, machines := startMachines(t, 1)
@@ -117,7 +131,7 @@ func TestServerWithAConfigurationFileMoves(t *testing.T) {
 	appendTo(m, "/etc/default/etcd", "ETCD_CONFIG_FILE=/etc/etcd.yml")
 	m.Run("systemctl restart etcd; curl --fail http://127.0.0.1:2379/v2/keys/k -XPUT -d value=kept")
 	install(t, m)
-	for _, name := range []string{"copy-etcd-settings", "move-etcd-data"} {
+	for _, name := range []string{"copy-etcd-settings", "copy-unit-settings", "move-etcd-data"} {
 		if _, err := m.Try("set +e; " + manual.Block(t, name)); err == nil {
 			t.Fatalf("%s has not stopped", name)
 		}
