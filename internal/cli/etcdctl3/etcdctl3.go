@@ -54,16 +54,12 @@ func Main() int {
 		}
 		return cobrautl.ExitError
 	}
-	if needsSupervisor(os.Args[1:]) {
-		return supervise()
-	}
-	os.Unsetenv(supervised) // the command may take another lock
 	// The client warns of each ETCDCTL_ variable that stands for none of its flags. This one cannot be
 	// removed from the environment: `lock` and `watch` may run a script that calls etcdctl again.
 	pflag.String("api", "3", "the version of the API, from ETCDCTL_API")
 	pflag.Lookup("api").Hidden = true
 	for _, name := range []string{"ca-file", "cert-file", "key-file"} { // `pando env` sets them for the v2 client
-		if os.Getenv("ETCDCTL_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))) != "" {
+		if variableOf(name) != "" {
 			pflag.String(name, "", "not used with the v3 API")
 			pflag.Lookup(name).Hidden = true
 		}
@@ -72,6 +68,11 @@ func Main() int {
 	os.Args = slices.Insert(os.Args, 1, localFlags(os.Args[1:])...)
 	ctlv3.MustStart()
 	return cobrautl.ExitSuccess
+}
+
+// variableOf returns the value of the variable that stands for a flag.
+func variableOf(flag string) string {
+	return os.Getenv("ETCDCTL_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_")))
 }
 
 // localFlags lead to the member on this machine, if the command names no server. Variables would also

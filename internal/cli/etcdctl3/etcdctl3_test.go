@@ -2,17 +2,21 @@ package etcdctl3_test
 
 import (
 	"bufio"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 	"pando/test/harness/shell"
+	"pando/test/harness/timing"
 )
 
 func TestSessions(t *testing.T) {
@@ -59,6 +63,33 @@ func TestSignals(t *testing.T) {
 	}
 	if held, err := c.Get(t.Context(), "l/", clientv3.WithPrefix()); err != nil || held.Count > 0 {
 		t.Errorf("the lock was not released: %v, %v", held, err)
+	}
+}
+
+// As with etcd, SIGTERM leaves a script alone, and the lock lasts until the script has finished.
+func TestLockLastsAsLongAsItsScript(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	c := content.Connect(t, s.Endpoint)
+	holders := func() int64 {
+		held, err := c.Get(t.Context(), "l/", clientv3.WithPrefix())
+		must.Succeed(t, err)
+		return held.Count
+	}
+	finish := filepath.Join(t.TempDir(), "finish")
+	const script = `(trap "" TERM; echo started; while [ -d "${0%/*}" -a ! -e "$0" ]; do sleep 0.05; done); true`
+	cmd := server.Etcdctl(t, "--endpoints", s.Endpoint, "lock", "l", "--ttl", "600", "--", "sh", "-c", script, finish)
+	out, err := cmd.StdoutPipe()
+	must.Succeed(t, err, cmd.Start())
+	must.Return(t)(bufio.NewReader(out).ReadString('\n'))
+	must.Succeed(t, cmd.Process.Signal(syscall.SIGTERM))
+	timing.Hold(time.Second)
+	if holders() != 1 {
+		t.Error("the lock is free while the script's program runs")
+	}
+	must.Succeed(t, os.WriteFile(finish, nil, 0o600), cmd.Wait())
+	if holders() != 0 {
+		t.Error("the lock was not released")
 	}
 }
 

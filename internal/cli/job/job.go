@@ -13,11 +13,15 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 )
 
 const (
+	// holdTime is how long the caller's signals wait before they are passed on. timeout(1) and systemd
+	// signal the caller first, and the job a moment later. Repetitions within this time count once.
+	holdTime = 250 * time.Millisecond
 	// settleTime is how long processes may outlive an interrupted command before they get SIGTERM. A
 	// shell starts background processes with SIGINT ignored.
 	settleTime = time.Second
@@ -27,22 +31,34 @@ const (
 
 // Job is a running command and its descendants.
 type Job struct {
-	signals chan os.Signal // to be passed on; never closed
+	signals chan os.Signal // that the caller has got; never closed
+	orders  chan os.Signal // from Signal; never closed
 	ended   chan struct{}  // closed by Wait
 
 	// Wait owns the other fields.
-	cmd      *exec.Cmd
-	tree     *tree
-	witness  *witness
-	watchdog *watchdog
-	sent     map[os.Signal]bool
+	cmd       *exec.Cmd
+	tree      *tree
+	witnesses witnesses
+	watchdog  *watchdog
+	held      heldSignals
+	sent      map[os.Signal]bool
+}
+
+// heldSignals have reached the caller, and are not yet passed on.
+type heldSignals struct {
+	signals []os.Signal
+	running map[identity]bool // the job's processes when the first signal arrived
+	due     <-chan time.Time
 }
 
 // Start runs a command with the caller's standard files, and with one more variable. The caller must
 // call Wait. The job gets the caller's SIGINT, SIGTERM, SIGHUP and SIGQUIT. A caller that already
 // handles such a signal must end ctx when the signal arrives, so that no job starts after it.
 func Start(ctx context.Context, cmd *exec.Cmd, variable string) (*Job, error) {
-	j := &Job{cmd: cmd, signals: make(chan os.Signal, 4), ended: make(chan struct{}), sent: map[os.Signal]bool{}}
+	j := &Job{
+		cmd: cmd, sent: map[os.Signal]bool{},
+		signals: make(chan os.Signal, 4), orders: make(chan os.Signal, 4), ended: make(chan struct{}),
+	}
 	// These signals would end the caller, but perhaps not the job.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	signal.Notify(j.signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT)
@@ -67,14 +83,14 @@ func Start(ctx context.Context, cmd *exec.Cmd, variable string) (*Job, error) {
 	}
 	j.tree.command = cmd.Process.Pid
 	j.watchdog.tell(j.tree)
-	j.witness = startWitness() // after the command, so that it sees no signal that the command missed
+	j.witnesses = startWitnesses() // after the command, so that they see no signal that the command missed
 	return j, nil
 }
 
-// Signal sends a signal to all processes of the job. Any goroutine may call it.
+// Signal sends a signal to all processes of the job at once. Any goroutine may call it.
 func (j *Job) Signal(sig syscall.Signal) {
 	select {
-	case j.signals <- sig:
+	case j.orders <- sig:
 	case <-j.ended:
 	}
 }
@@ -85,6 +101,7 @@ func (j *Job) Signal(sig syscall.Signal) {
 func (j *Job) Wait(grace time.Duration) error {
 	defer close(j.ended)
 	defer j.watchdog.dismiss()
+	defer func() { j.witnesses.end() }()
 	result := make(chan error, 1)
 	go func() { result <- j.cmd.Wait() }()
 	due := scanTimes()
@@ -93,16 +110,28 @@ func (j *Job) Wait(grace time.Duration) error {
 		case <-due:
 			j.scan()
 		case sig := <-j.signals:
+			j.hold(sig)
+		case <-j.held.due:
+			j.passOn()
+		case sig := <-j.orders:
 			j.send(sig)
 		case err := <-result:
 			j.tree.command = 0
-			// The command may have reacted to a signal for the group before the caller did.
-			if j.witness.end() != nil || len(j.sent) > 0 || fatalSignal(err) != nil {
+			if fatalSignal(err) != nil || j.wasSignaled() {
 				j.stopRest(grace)
 			}
 			return err
 		}
 	}
+}
+
+// wasSignaled is called when the command has ended.
+func (j *Job) wasSignaled() bool {
+	if len(j.sent) > 0 || len(j.held.signals) > 0 {
+		return true
+	}
+	// The command may have reacted to a signal for the group before the caller did.
+	return j.witnesses.inGroup.end() != nil
 }
 
 // Status is the exit status that a shell reports for a failed command.
@@ -115,44 +144,77 @@ func Status(exit *exec.ExitError) int {
 
 // scan returns the job's processes, and keeps the watchdog up to date.
 func (j *Job) scan() []process {
-	all := j.tree.scan(j.witness.pid)
+	all := j.tree.scan(j.witnesses.inGroup.pid, j.witnesses.outside.pid)
 	j.watchdog.tell(j.tree)
 	return all
 }
 
-// send replaces the witness, and signals each process that did not get the signal through its group.
-// A process may have ended meanwhile, or belong to another user, so errors are expected.
+// hold keeps one of the caller's signals for passOn.
+func (j *Job) hold(sig os.Signal) {
+	if j.held.due == nil {
+		j.held = heldSignals{due: time.After(holdTime), running: identities(j.scan())}
+	}
+	if !slices.Contains(j.held.signals, sig) {
+		j.held.signals = append(j.held.signals, sig)
+	}
+}
+
+// passOn sends the held signals to the processes that have not got them, and replaces the witnesses.
+func (j *Job) passOn() {
+	inGroup, outside := j.witnesses.end()
+	for range len(j.signals) { // the old witnesses have seen these signals too
+		j.hold(<-j.signals)
+	}
+	j.witnesses = startWitnesses()
+	for _, sig := range j.held.signals {
+		j.sent[sig] = true
+		switch {
+		case sig != inGroup:
+			j.send(sig)
+		case sig != outside:
+			j.sendOutsideGroup(sig)
+		}
+	}
+	j.held = heldSignals{}
+}
+
+// sendOutsideGroup spares processes that are newer than the signal, which belong to the clean-up.
+func (j *Job) sendOutsideGroup(sig os.Signal) {
+	for _, p := range j.scan() {
+		if p.group != syscall.Getpgrp() && j.held.running[p.identity] {
+			p.signal(sig)
+		}
+	}
+}
+
+// send signals every process of the job.
 func (j *Job) send(sig os.Signal) {
 	j.sent[sig] = true
-	groupHasIt := j.witness.end() == sig && sig != syscall.SIGKILL
-	j.witness = startWitness()
 	all := j.scan()
 	if len(all) == 0 { // the processes cannot be listed
 		_ = j.cmd.Process.Signal(sig)
 	}
 	for _, p := range all {
-		if !groupHasIt || p.group != syscall.Getpgrp() {
-			_ = syscall.Kill(p.pid, sig.(syscall.Signal))
-		}
+		p.signal(sig)
 	}
 }
 
 // stopRest returns when no process of the job is left.
 func (j *Job) stopRest(grace time.Duration) {
-	if j.witness.end() == nil { // otherwise send has yet to ask this witness
-		j.witness = startWitness()
-	}
-	defer func() { j.witness.end() }()
 	began := time.Now()
 	for len(j.scan()) > 0 {
 		switch {
 		case j.sent[syscall.SIGKILL], time.Since(began) > grace:
 			j.send(syscall.SIGKILL) // repeatedly, because a process may fork after a scan
-		case !j.sent[syscall.SIGTERM] && time.Since(began) > settleTime:
+		case !j.sent[syscall.SIGTERM] && j.held.due == nil && time.Since(began) > settleTime:
 			j.send(syscall.SIGTERM)
 		}
 		select {
 		case sig := <-j.signals:
+			j.hold(sig)
+		case <-j.held.due:
+			j.passOn()
+		case sig := <-j.orders:
 			j.send(sig)
 		case <-time.After(restPoll):
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"syscall"
 )
 
@@ -17,6 +18,9 @@ type process struct {
 	identity
 	pid, parent, group int
 }
+
+// signal ignores errors, because the process may have ended, or belong to another user.
+func (p process) signal(sig os.Signal) { _ = syscall.Kill(p.pid, sig.(syscall.Signal)) }
 
 // tree finds the processes of a job.
 type tree struct {
@@ -37,7 +41,7 @@ func newTree() (*tree, error) {
 
 // scan returns the job's processes, and reaps the adopted processes that have ended. Parents come
 // first, so that a script is signaled before it can continue with its next line.
-func (t *tree) scan(witness int) []process {
+func (t *tree) scan(witnesses ...int) []process {
 	all, err := listProcesses()
 	if err != nil {
 		return nil
@@ -50,7 +54,7 @@ func (t *tree) scan(witness int) []process {
 	self := os.Getpid()
 	for _, p := range all {
 		switch {
-		case t.older[p.identity], p.pid == witness:
+		case t.older[p.identity], slices.Contains(witnesses, p.pid):
 		case p.pid == t.command, t.mark != "" && hasVariable(p.pid, t.mark):
 			found = append(found, p)
 		case p.parent == self:

@@ -39,8 +39,8 @@ type report struct {
 	Known   map[identity]bool
 }
 
-// Self returns a command that runs this program again. argv begins with the program's name.
-func Self(argv ...string) *exec.Cmd {
+// thisProgram returns a command that runs this program again. argv begins with its name.
+func thisProgram(argv ...string) *exec.Cmd {
 	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: argv} // which outlasts an upgrade
 	if _, err := os.Stat(cmd.Path); err != nil {
 		cmd.Path, cmd.Err = os.Executable()
@@ -51,7 +51,7 @@ func Self(argv ...string) *exec.Cmd {
 // startWatchdog returns a watchdog even with an error. That watchdog does nothing.
 func startWatchdog() (*watchdog, error) {
 	w := &watchdog{mark: "LOCKED_JOB_" + rand.Text() + "=1"} // the name is unique, because jobs can nest
-	w.cmd = Self(watchdogName, w.mark)
+	w.cmd = thisProgram(watchdogName, w.mark)
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return w, err
@@ -98,7 +98,7 @@ func killAll(t *tree) {
 	stopped := map[int]bool{}
 	for before := -1; before < len(stopped); {
 		before = len(stopped)
-		for _, p := range t.scan(0) {
+		for _, p := range t.scan() {
 			if syscall.Kill(p.pid, syscall.SIGSTOP) == nil {
 				stopped[p.pid] = true
 			}

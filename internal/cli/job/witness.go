@@ -8,9 +8,21 @@ import (
 	"syscall"
 )
 
-// witness is an idle process that dies of a signal for the whole process group, such as Ctrl-C. Go
-// does not tell such a signal from a signal for the caller alone. The job must not get the signal a
-// second time, which would abort its clean-up.
+// witnesses show who else has got one of the caller's signals, which Go does not tell. The job must
+// not get the signal a second time, because that would abort its clean-up.
+type witnesses struct {
+	inGroup *witness // sees a signal for the process group, as from Ctrl-C or timeout(1)
+	outside *witness // sees a signal for every process of a service, as from systemd
+}
+
+func startWitnesses() witnesses {
+	return witnesses{startWitness(nil), startWitness(&syscall.SysProcAttr{Setsid: true})}
+}
+
+// end returns the signal that each witness has seen, or nil. It may be called again.
+func (w witnesses) end() (inGroup, outside os.Signal) { return w.inGroup.end(), w.outside.end() }
+
+// witness is an idle process that dies of the first signal that it gets.
 type witness struct {
 	pid int
 	// end waits for the process, and returns the signal that it has seen, or nil.
@@ -18,8 +30,9 @@ type witness struct {
 }
 
 // startWitness returns a witness that sees nothing if the system lacks cat.
-func startWitness() *witness {
+func startWitness(attributes *syscall.SysProcAttr) *witness {
 	cat := exec.Command("cat")
+	cat.SysProcAttr = attributes
 	input, err := cat.StdinPipe()
 	if err == nil {
 		err = cat.Start()
