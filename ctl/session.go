@@ -22,6 +22,7 @@ import (
 
 	"pando/client"
 	"pando/config"
+	"pando/internal/cli/tlsvars"
 	"pando/internal/cli/undo"
 	"pando/internal/cli/v3conn"
 	"pando/internal/endpoint"
@@ -250,15 +251,19 @@ func (s *session) credentials() (name, password string, err error) {
 	return name, password, err
 }
 
-// tls reads the certificate files. nil: none was named.
-func (s *session) tls() (*tls.Config, error) {
+// tls reads the certificate files. It returns nil if none was named. For endpoints with TLS, the
+// variables of the v3 client count too.
+func (s *session) tls(endpoints ...string) (*tls.Config, error) {
 	certFile := cmp.Or(s.certFile, s.variable("CERT_FILE"))
 	keyFile := cmp.Or(s.keyFile, s.variable("KEY_FILE"))
 	caFile := cmp.Or(s.caFile, s.variable("CA_FILE"))
-	if certFile+keyFile+caFile == "" {
+	own := tlsvars.Command{Endpoints: endpoints, HasCA: caFile != "", HasPair: certFile+keyFile != ""}
+	fallback := tlsvars.V3.Fallback(own, s.warn)
+	certFile, keyFile = cmp.Or(certFile, fallback.CertFile), cmp.Or(keyFile, fallback.KeyFile)
+	if certFile+keyFile+caFile == "" && fallback.Roots == nil {
 		return nil, nil
 	}
-	cfg := &tls.Config{}
+	cfg := &tls.Config{RootCAs: fallback.Roots}
 	if certFile != "" || keyFile != "" {
 		if certFile == "" || keyFile == "" {
 			return nil, fmt.Errorf("KeyFile and CertFile must both be present[key: %s, cert: %s]", keyFile, certFile)

@@ -2,10 +2,13 @@ package etcdctl3
 
 import (
 	"cmp"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
+
+	"pando/internal/cli/tlsvars"
 )
 
 // Implied reports whether a command line is for the v3 client although ETCDCTL_API is not set. That
@@ -46,8 +49,35 @@ func MainImplied() int {
 	if endpoints != "" && !namesServer {
 		os.Setenv("ETCDCTL_ENDPOINTS", strings.ReplaceAll(endpoints, ";", ","))
 	}
+	useTLSVariablesOfV2(args)
 	if slices.Contains(args, "snapshot") && slices.Contains(args, "save") {
 		fmt.Fprintln(os.Stderr, "Note: a snapshot has no v2 keys. `pando backup` saves the keys of both APIs.")
 	}
 	return Main()
+}
+
+// useTLSVariablesOfV2 changes the environment. No implied command starts another program.
+func useTLSVariablesOfV2(args []string) {
+	f := globalFlags()
+	f.ParseErrorsAllowlist.UnknownFlags = true
+	_ = f.Parse(args) // etcd's client reports a wrong flag
+	has := func(flag string) bool { return f.Changed(flag) || variableOf(flag) != "" }
+	endpoints, _ := f.GetStringSlice("endpoints")
+	if len(endpoints) == 0 {
+		endpoints = strings.Split(variableOf("endpoints"), ",")
+	}
+	fallback := tlsvars.V2.Fallback(tlsvars.Command{
+		Endpoints: endpoints,
+		HasCA:     has("cacert") || has("insecure-skip-tls-verify"),
+		HasPair:   has("cert") || has("key"),
+	}, func(text string) { fmt.Fprintln(os.Stderr, "warning:", text) })
+	if fallback.Roots != nil {
+		// With --cacert, etcd's client would no longer trust the system's CAs.
+		os.Setenv("GODEBUG", os.Getenv("GODEBUG")+",x509usefallbackroots=1")
+		x509.SetFallbackRoots(fallback.Roots)
+	}
+	if fallback.CertFile != "" {
+		os.Setenv("ETCDCTL_CERT", fallback.CertFile)
+		os.Setenv("ETCDCTL_KEY", fallback.KeyFile)
+	}
 }

@@ -31,10 +31,11 @@ func globalFlags() *pflag.FlagSet {
 	for name := range strings.FieldsSeq("debug hex insecure-transport insecure-discovery insecure-skip-tls-verify") {
 		f.Bool(name, false, "")
 	}
-	for name := range strings.FieldsSeq(`endpoints dial-timeout command-timeout keepalive-time keepalive-timeout
+	for name := range strings.FieldsSeq(`dial-timeout command-timeout keepalive-time keepalive-timeout
 		max-request-bytes max-recv-bytes cert key cacert auth-jwt-token user password discovery-srv-name`) {
 		f.String(name, "", "")
 	}
+	f.StringSlice("endpoints", nil, "")
 	f.StringP("discovery-srv", "d", "", "")
 	f.BoolP("help", "h", false, "")
 	f.VisitAll(func(fl *pflag.Flag) { fl.Hidden = true })

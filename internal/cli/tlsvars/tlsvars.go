@@ -1,0 +1,88 @@
+// Package tlsvars lets each client fall back on the TLS variables of the other client.
+//
+// The v2 client reads ETCDCTL_CA_FILE, and the v3 client reads ETCDCTL_CACERT. The certificate and
+// its key have two spellings too. The other client's variables may be meant for another cluster or
+// user, so they must not change a command that works without them:
+//
+//   - Their CA is trusted in addition to the system's CAs, and never beside a command's own CA.
+//   - Their certificate is used only by a command without any TLS setting. Pando and etcd ask for a
+//     certificate only if they demand one, so such a command could not connect as another user.
+//   - They never turn TLS on, and a file that cannot be used causes only a warning.
+package tlsvars
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// Spelling has the names of one client's variables.
+type Spelling struct{ ca, cert, key string }
+
+// The spellings of the two clients.
+var (
+	V2 = Spelling{"ETCDCTL_CA_FILE", "ETCDCTL_CERT_FILE", "ETCDCTL_KEY_FILE"}
+	V3 = Spelling{"ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY"}
+)
+
+// Command says what a command has from its own flags and variables.
+type Command struct {
+	Endpoints []string
+	HasCA     bool
+	HasPair   bool // a certificate, a key, or both
+}
+
+// Fallback is what a command takes from the other client. Its fields may be empty.
+type Fallback struct {
+	Roots             *x509.CertPool
+	CertFile, KeyFile string
+}
+
+// Fallback reads the variables of this spelling for a command of the other client.
+func (s Spelling) Fallback(c Command, warn func(string)) (f Fallback) {
+	if c.HasCA || len(c.Endpoints) == 0 || slices.ContainsFunc(c.Endpoints, isPlain) {
+		return f
+	}
+	var err error
+	f.Roots, err = systemRootsWith(os.Getenv(s.ca))
+	if err != nil {
+		warn(fmt.Sprintf("%s is ignored: %v", s.ca, err))
+	}
+	cert, key := os.Getenv(s.cert), os.Getenv(s.key)
+	if c.HasPair || cert == "" || key == "" {
+		return f
+	}
+	if _, err := tls.LoadX509KeyPair(cert, key); err != nil {
+		warn(fmt.Sprintf("%s and %s are ignored: %v", s.cert, s.key, err))
+		return f
+	}
+	f.CertFile, f.KeyFile = cert, key
+	return f
+}
+
+func isPlain(endpoint string) bool {
+	scheme, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(endpoint)), "://")
+	return scheme != "https" && scheme != "unixs"
+}
+
+// systemRootsWith returns nil if there is no file to add.
+func systemRootsWith(file string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	if !roots.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("%s has no certificate in PEM form", file)
+	}
+	return roots, nil
+}

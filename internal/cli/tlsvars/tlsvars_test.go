@@ -1,0 +1,51 @@
+package tlsvars_test
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"pando/test/harness/certs"
+	"pando/test/harness/server"
+	"pando/test/harness/shell"
+)
+
+func TestSessions(t *testing.T) {
+	shell.Run(t, []string{"pando", "etcdctl"}, func(set func(name, value string)) {
+		ca := certs.NewAuthority(t, "ca")
+		set("CA", ca.File)
+		set("OTHER_CA", certs.NewAuthority(t, "other").File)
+		for _, user := range []string{"ROOT", "ALICE"} {
+			pair := ca.Sign(t, certs.Leaf{Name: user})
+			set(user+"_CERT", pair.Cert)
+			set(user+"_KEY", pair.Key)
+		}
+		pair := ca.Sign(t, certs.Leaf{Name: "server"})
+		set("MUTUAL", server.Start(t, server.Options{
+			TLS: ca.Client(pair), Client: server.FreeAddr(t),
+			Args: pair.Flags("--client-cert-auth", "--trusted-ca-file", ca.File),
+		}).Endpoint)
+		plain := server.FreeAddr(t)
+		server.Start(t, server.Options{Client: plain})
+		set("PLAIN", plain)
+		set("GATEWAY", startGateway(t, pair))
+	})
+}
+
+// startGateway accepts clients with and without a certificate. The value of each key is the user.
+func startGateway(t *testing.T, pair certs.Pair) string {
+	gateway := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		user := "guest"
+		if shown := r.TLS.PeerCertificates; len(shown) > 0 {
+			user = shown[0].Subject.CommonName
+		}
+		w.Header().Set("X-Etcd-Index", "1")
+		fmt.Fprintf(w, `{"action":"get","node":{"key":"/user","value":%q}}`, user)
+	}))
+	gateway.TLS = &tls.Config{Certificates: []tls.Certificate{pair.TLS}, ClientAuth: tls.RequestClientCert}
+	gateway.StartTLS()
+	t.Cleanup(gateway.Close)
+	return gateway.URL
+}
