@@ -127,7 +127,9 @@ func Main(program string, args []string) int {
 		cancel(&interrupt{(<-signals).(syscall.Signal)})
 	}()
 	status := s.run(ctx, args)
-	if by, ok := errors.AsType[*interrupt](context.Cause(ctx)); ok && status > statusSignal {
+	by, interrupted := errors.AsType[*interrupt](context.Cause(ctx))
+	// Process 1 of a container cannot die of its own signal, and Go would then exit with 2.
+	if interrupted && status > statusSignal && os.Getpid() != 1 {
 		signal.Reset(by.signal)
 		_ = syscall.Kill(os.Getpid(), by.signal) // a shell that runs a loop looks for that
 		<-time.After(time.Second)                // it comes at once, unless the parent had it ignored
@@ -251,7 +253,7 @@ func (s *session) wrongUsage(cmd *command, err error) int {
 	}
 	_ = s.out.Flush()
 	if name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); unknown {
-		s.referToV3("--" + name)
+		s.hintAtFlag(cmd, name)
 	}
 	return statusUsage
 }

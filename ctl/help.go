@@ -139,6 +139,34 @@ var onlyInV3 = []string{
 	"--learner", "--new-user-password", "--no-password", "--detail",
 }
 
+// counterparts are pando's names for flags of etcd's v3 client.
+var counterparts = map[string]struct{ flag, advice string }{
+	"user":            {"username", "Use --username NAME:PASSWORD."},
+	"password":        {"username", "Use --username NAME:PASSWORD, or --password-file."},
+	"prefix":          {"recursive", "Use -r for all keys in a directory."},
+	"w":               {"output", "Use -o with simple, extended or json."},
+	"write-out":       {"output", "Use -o with simple, extended or json."},
+	"command-timeout": {"total-timeout", "Use --total-timeout."},
+	"dial-timeout":    {"timeout", "Use --timeout before the command."},
+}
+
+// hintAtFlag says what to use in place of an unknown flag. cmd is nil for a flag before the command.
+// A line for etcdctl with such a flag was written for v3's keys, so it has to go to the v3 client.
+func (s *session) hintAtFlag(cmd *command, unknown string) {
+	_, global := newGlobals()
+	f := newFlags("")
+	if cmd != nil {
+		cmd.define(f)
+	}
+	f.inherit(global)
+	counterpart := counterparts[unknown]
+	if s.etcdctl || f.Lookup(counterpart.flag) == nil {
+		s.referToV3("--" + unknown)
+		return
+	}
+	fmt.Fprintln(s.err, counterpart.advice)
+}
+
 // referToV3 says how to get the v3 client, if it has the command or flag that was refused.
 func (s *session) referToV3(refused string) {
 	if !slices.Contains(onlyInV3, refused) {
