@@ -10,9 +10,42 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// readYAML reads a file to its end. Documents that say nothing do not count, and there may be only one
+// WalkYAML calls visit for each value in nested mappings, with the names that lead to the value. The
+// names are as the file has them, and may be repeated. Lists are refused.
+func WalkYAML(text []byte, visit func(names []string, value string, line int) error) error {
+	r := yamlReader{namesMayRepeat: true}
+	tree, err := r.read(text)
+	if err != nil {
+		return err
+	}
+	if tree.kind != mapping {
+		return at(tree.line, "there should be names with values")
+	}
+	return tree.walk(nil, visit)
+}
+
+func (v *value) walk(names []string, visit func(names []string, value string, line int) error) error {
+	if v.kind == list {
+		return at(v.line, "this file may have only text as values; put the list into quotes")
+	}
+	if v.kind != mapping {
+		return visit(names, v.text, v.line)
+	}
+	for _, e := range v.elements {
+		if err := e.walk(append(names, e.name), visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func readYAML(text []byte) (*value, error) { return new(yamlReader).read(text) }
+
+// read reads a file to its end. Documents that say nothing do not count, and there may be only one
 // other.
-func readYAML(text []byte) (*value, error) {
+func (r *yamlReader) read(text []byte) (*value, error) {
+	r.room, r.bytes = len(text)+maxRepeated, 2*len(text)+maxRepeatedBytes
+	r.open = map[*yaml.Node]bool{}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	var only *yaml.Node
 	for {
@@ -21,10 +54,9 @@ func readYAML(text []byte) (*value, error) {
 		case err == io.EOF && only == nil:
 			return nil, errors.New("nothing in it")
 		case err == io.EOF:
-			r := yamlReader{room: len(text) + maxRepeated, bytes: 2*len(text) + maxRepeatedBytes, open: map[*yaml.Node]bool{}}
 			return r.value(only)
 		case err != nil:
-			return nil, ExplainYAML(err, text)
+			return nil, explainYAML(err, text)
 		case document.Content[0].ShortTag() == "!!null":
 		case only != nil:
 			return nil, at(document.Line, "a second document begins; a file may have only one")
@@ -34,8 +66,8 @@ func readYAML(text []byte) (*value, error) {
 	}
 }
 
-// ExplainYAML adds the likely cause to an error of the YAML library.
-func ExplainYAML(err error, text []byte) error {
+// explainYAML adds the likely cause to an error of the YAML library.
+func explainYAML(err error, text []byte) error {
 	if rest, is := strings.CutPrefix(err.Error(), "yaml: unknown anchor '"); is { // this error has no line
 		anchor, _, _ := strings.Cut(rest, "'")
 		return explain(err, text, cause{`\*` + regexp.QuoteMeta(anchor), "a * before a name that no & has defined; put the value into quotes"})
@@ -53,6 +85,8 @@ type yamlReader struct {
 	room  int                 // for further values
 	bytes int                 // for their text
 	open  map[*yaml.Node]bool // the anchors whose aliases are being read
+
+	namesMayRepeat bool // within one mapping
 }
 
 func (r *yamlReader) value(n *yaml.Node) (*value, error) {
@@ -130,10 +164,15 @@ func (r *yamlReader) fields(v *value, n *yaml.Node) error {
 			merged = append(merged, e)
 		}
 	}
-	if err := v.checkNames(); err != nil || merged == nil {
-		return err
+	if merged != nil {
+		if err := v.merge(merged); err != nil {
+			return err
+		}
 	}
-	return v.merge(merged)
+	if r.namesMayRepeat {
+		return nil
+	}
+	return v.checkNames()
 }
 
 func (r *yamlReader) name(key *yaml.Node) (string, error) {

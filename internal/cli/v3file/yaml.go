@@ -13,8 +13,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
-
 	"pando/client"
 	"pando/internal/cli/keyfile"
 	"pando/internal/cli/keyspace"
@@ -143,19 +141,12 @@ func readYAML(content *io.SectionReader) (*File, error) {
 	if err != nil || dir == "" {
 		return nil, errors.New("the name of the exported directory has to be in quotes")
 	}
-	decoder := yaml.NewDecoder(bufio.NewReader(rewound(content)))
-	var document, next yaml.Node
-	if err := decoder.Decode(&document); err != nil {
-		text, _ := io.ReadAll(rewound(content)) // without it the cause is not named
-		return nil, keyfile.ExplainYAML(err, text)
-	}
-	if err := decoder.Decode(&next); err == nil {
-		return nil, fmt.Errorf("line %d: a second document begins; a file may have only one", next.Line)
-	} else if err != io.EOF {
+	text, err := io.ReadAll(rewound(content))
+	if err != nil {
 		return nil, err
 	}
 	t := yamlTree{dir: dir, lines: map[string]int{}}
-	if err := t.add(keyspace.Prefix(dir), document.Content[0]); err != nil {
+	if err := keyfile.WalkYAML(text, t.add); err != nil {
 		return nil, err
 	}
 	return &File{Dir: dir, Whole: true, Count: len(t.nodes), Nodes: keyspace.Each(keyspace.Sort(t.nodes))}, nil
@@ -167,52 +158,25 @@ type yamlTree struct {
 	lines map[string]int // where each key stands
 }
 
-func (t *yamlTree) add(prefix string, mapping *yaml.Node) error {
-	if mapping.Kind != yaml.MappingNode {
-		return fmt.Errorf("line %d: there should be names with values", mapping.Line)
+func (t *yamlTree) add(names []string, value string, line int) error {
+	key := t.keyOf(names)
+	if key == "" {
+		return fmt.Errorf("line %d: the key is empty", line)
 	}
-	for pair := range slices.Chunk(mapping.Content, 2) {
-		name, err := yamlText(pair[0])
-		switch {
-		case err != nil:
-		case pair[1].Kind == yaml.MappingNode:
-			err = t.add(prefix+strings.TrimSuffix(name, "/")+"/", pair[1])
-		case name == yamlSelf && prefix == t.dir+"/":
-			err = t.addKey(t.dir, pair[1])
-		default:
-			err = t.addKey(prefix+name, pair[1])
-		}
-		if err != nil {
-			return err
-		}
+	if first := t.lines[key]; first != 0 {
+		return fmt.Errorf("line %d: %s is also on line %d", line, keyspace.Printable(key), first)
 	}
+	t.nodes, t.lines[key] = append(t.nodes, &client.Node{Key: key, Value: value}), line
 	return nil
 }
 
-func (t *yamlTree) addKey(key string, value *yaml.Node) error {
-	if key == "" {
-		return fmt.Errorf("line %d: the key is empty", value.Line)
+func (t *yamlTree) keyOf(names []string) string {
+	prefix, last := keyspace.Prefix(t.dir), len(names)-1
+	for _, name := range names[:last] {
+		prefix += strings.TrimSuffix(name, "/") + "/"
 	}
-	if first := t.lines[key]; first != 0 {
-		return fmt.Errorf("line %d: %s is also on line %d", value.Line, keyspace.Printable(key), first)
+	if names[last] == yamlSelf && prefix == t.dir+"/" {
+		return t.dir
 	}
-	text, err := yamlText(value)
-	t.nodes, t.lines[key] = append(t.nodes, &client.Node{Key: key, Value: text}), value.Line
-	return err
-}
-
-// yamlText is a scalar as it is written: 1.10 is a version, not 1.1.
-func yamlText(n *yaml.Node) (text string, err error) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	switch {
-	case n.Kind != yaml.ScalarNode:
-		return "", fmt.Errorf("line %d: an export of v3 has only text as names and values", n.Line)
-	case n.ShortTag() == "!!binary":
-		err = n.Decode(&text)
-	case n.ShortTag() != "!!null":
-		text = n.Value
-	}
-	return text, err
+	return prefix + names[last]
 }
