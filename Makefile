@@ -17,11 +17,13 @@ export CGO_ENABLED := 0
 BUILD_FLAGS := -buildvcs=false -trimpath -gcflags=all=-dwarf=false "-toolexec=env GOGC=400"
 export GOFLAGS := $(strip $(BUILD_FLAGS) $(subst $(BUILD_FLAGS),,$(GOFLAGS)))
 
-# What make builds, and for which machines a release is.
+# What make builds, and for which machines a release is. If ARCHS is given, only MAC_ARCHS adds builds for macOS.
 OUT   ?= bin/pando
 DIST  ?= dist
-ARCHS ?= amd64 arm64
+ifeq ($(origin ARCHS),undefined)
+ARCHS = amd64 arm64
 MAC_ARCHS ?= amd64 arm64
+endif
 
 # How long each fuzz target and each benchmark runs.
 FUZZTIME  ?= 20s
