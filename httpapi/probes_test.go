@@ -71,6 +71,12 @@ func TestHealthBodies(t *testing.T) {
 		{Alarms{Standby: true}, false, "/readyz/non_learner", "[-]non_learner failed: not supported for learner\n\n"},
 		{Alarms{Standby: true, Corrupt: true}, true, "/livez", "ok\n"},
 		{Alarms{FromEtcd3: true}, false, "/health", `{"health":"true","reason":""}`},
+		{Alarms{FromEtcd3: true, EtcdVersion: "3.2.0"}, false, "/health", `{"health": "true"}`},
+		{Alarms{FromEtcd3: true, EtcdVersion: "3.3.0"}, false, "/health", `{"health":"true"}`},
+		{Alarms{FromEtcd3: true, EtcdVersion: "3.4.0"}, false, "/health", `{"health":"true"}`},
+		{Alarms{FromEtcd3: true, EtcdVersion: "3.5.0"}, false, "/health", `{"health":"true","reason":""}`},
+		{Alarms{FromEtcd3: true, EtcdVersion: "3.10.0"}, false, "/health", `{"health":"true","reason":""}`},
+		{Alarms{FromEtcd3: true, EtcdVersion: "3.4.0"}, true, "/health", `{"health":"false","reason":"RAFT NO LEADER"}` + "\n"},
 		{Alarms{FromEtcd3: true}, true, "/health", `{"health":"false","reason":"RAFT NO LEADER"}` + "\n"},
 		{Alarms{FromEtcd3: true, NoSpace: true}, false, "/health", `{"health":"false","reason":"ALARM NOSPACE"}` + "\n"},
 	} {

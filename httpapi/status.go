@@ -42,6 +42,8 @@ type Alarms struct {
 	Quarantine    error // why this member serves no keys; nil if it does
 	Standby       bool  // it is a learner that waits to be promoted
 	FromEtcd3     bool  // its directory was etcd 3's, so probes expect the body of that
+	// EtcdVersion is the version of that etcd, such as "3.4.0". The default is 3.5.
+	EtcdVersion string
 }
 
 // serveHealth answers /health: docs/dev/spec/cluster.md, section 6. A header says which members are not Pando, if
@@ -66,8 +68,10 @@ func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	healthy := strconv.FormatBool(reason == "")
 	body := `{"health": "` + healthy + `"}` // etcd 2.3's, which scripts compare byte for byte
 	switch {
+	case alarms.FromEtcd3 && reason == "":
+		body = healthyBodyOf(alarms.EtcdVersion)
 	case alarms.FromEtcd3:
-		body = `{"health":"` + healthy + `","reason":"` + reason + `"}`
+		body = `{"health":"false","reason":"` + reason + `"}`
 	case alarmed, reason != "" && (query.Has("exclude") || query.Has("serializable")):
 		body = `{"health": "false", "reason": "` + reason + `"}`
 	}
@@ -77,6 +81,17 @@ func (h *handler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header()["Content-Type"] = typeText
 	_, _ = io.WriteString(w, body)
+}
+
+// healthyBodyOf returns the body that a version of etcd 3 sends while it is healthy.
+func healthyBodyOf(version string) string {
+	switch minor, _, _ := strings.Cut(strings.TrimPrefix(version, "3."), "."); minor {
+	case "0", "1", "2":
+		return `{"health": "true"}`
+	case "3", "4":
+		return `{"health":"true"}`
+	}
+	return `{"health":"true","reason":""}`
 }
 
 // healthPatience is how long /health waits for a linearizable read.

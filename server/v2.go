@@ -65,11 +65,13 @@ func (m v2Member) Led() context.Context { return m.leaders.Led() }
 
 // alarms is what /health and /readyz report. It waits for nothing, not even for a defragmentation.
 func (p *parts) alarms() httpapi.Alarms {
+	etcdVersion := p.member.Database().EtcdVersion()
 	alarms := httpapi.Alarms{
 		MembersDiffer: len(p.checker.Verdict().Findings) > 0,
 		Quarantine:    p.checker.Refusal(),
 		Standby:       p.member.IsStandby(p.member.MemberID()),
-		FromEtcd3:     p.member.Database().EtcdVersion() != "",
+		FromEtcd3:     etcdVersion != "",
+		EtcdVersion:   etcdVersion,
 	}
 	if p.v3 != nil {
 		alarms.NoSpace, alarms.Corrupt = p.v3.NoSpaceAlarm(), p.v3.CorruptAlarm() || p.member.Database().Damage() != nil

@@ -117,5 +117,5 @@ func TestAlarmOfEtcdHolds(t *testing.T) {
 		t.Fatal(err)
 	}
 	putV3(t, m, "a", 1)
-	health(`{"health":"true","reason":""}`)
+	health(`{"health":"true"}`)
 }
