@@ -260,6 +260,7 @@ func (w *response) SetWriteDeadline(t time.Time) error {
 	switch {
 	case !t.IsZero() && !w.hasDeadline:
 		w.conn.limitUnsent(pace.MaxUnsent)
+		w.conn.leavePlace() // other long bodies must not wait for this client's reads
 	case t.IsZero() && w.hasDeadline:
 		w.conn.limitUnsent(0)
 	}

@@ -243,6 +243,24 @@ func TestPausedLongBodyKeepsNobodyWaiting(t *testing.T) {
 	}
 }
 
+func TestUnreadLongResponseKeepsNobodyWaiting(t *testing.T) {
+	t.Parallel()
+	const size = 8 << 20
+	put := "PUT / HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 30000\r\n\r\n" + strings.Repeat("v", 30000)
+	g := newRig(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(time.Hour))
+		_, _ = w.Write(make([]byte, size)) // a failure shows in the count
+	}), Options{BodyTimeout: time.Minute})
+	c := g.dial()
+	c.send(put)
+	if _, err := c.Read(make([]byte, 1)); err != nil || len(g.front.longBodies) > 0 {
+		t.Errorf("the response has begun: %v, and %d places are taken", err, len(g.front.longBodies))
+	}
+	if n, err := io.Copy(io.Discard, c); n < size {
+		t.Errorf("the response ends after %d bytes: %v", n, err)
+	}
+}
+
 // A connection that asks for nothing is closed after IdleTimeout, parked or not; one that waits for an event is not, and
 // neither is one that asks from time to time. No deadline is left over from before.
 func TestIdleConnections(t *testing.T) {

@@ -30,8 +30,8 @@ const shortBody = 4 * chunkSize
 
 var chunks = sync.Pool{New: func() any { return new([chunkSize]byte) }}
 
-// body accounts for the memory that the body of a request takes. It has to be released when the
-// request has been answered.
+// body accounts for the memory that the body of a request takes. It has to be released before the
+// response is written, because the client may take long to read that.
 type body struct {
 	reserved int64
 	budget   *allowance // of all bodies, within the shared one

@@ -11,6 +11,8 @@ import (
 	"mime/multipart"
 	"net/http"
 	"strings"
+
+	"pando/store"
 )
 
 const formType = "application/x-www-form-urlencoded"
@@ -35,6 +37,15 @@ type form struct {
 	// notAForm is set if the body holds no parameter. The request is refused if it would write a
 	// value that it does not give.
 	notAForm bool
+}
+
+// drop releases the body, and clears what the form and its command keep of it. It returns how many
+// bytes the body had reserved.
+func (f *form) drop(c *store.Command) (size int64) {
+	size = f.reserved
+	f.release()
+	f.pairs, f.fields, c.Val, c.PrevValue = "", nil, "", ""
+	return size
 }
 
 // readForm reads the whole body of a write, whatever its type: a request that breaks off must not

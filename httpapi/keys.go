@@ -40,7 +40,7 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 		}
 	}
 	if err == nil {
-		err = h.execute(w, r, &c, a, &p)
+		err = h.execute(w, r, &c, a, &f, &p)
 	} else if !h.Guard.Serves(h.server.View(), access.WithV2) {
 		err = errNotServed
 	} else {
@@ -51,7 +51,9 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 		return
 	}
 	if err != nil {
-		p.status = h.fail(w, r, err)
+		pinned, release := h.pinBody(w, r, f.drop(&c)) // a failed comparison quotes the body
+		defer release()
+		p.status = h.fail(pinned, r, err)
 	}
 	h.observe(r, &p, c.Quorum)
 }
@@ -86,7 +88,7 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
-func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) error {
+func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, f *form, p *progress) error {
 	if !mayWait(w) && (p.ttl.outdates(c) || (!isRead(r) && h.cutOff())) {
 		return errMustWait
 	}
@@ -121,7 +123,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 		}
 	}
 	c.AsOf, c.Caller = v.RaftIndex, p.client
-	return h.write(w, r, c, p)
+	return h.write(w, r, c, f, p)
 }
 
 // quorumView returns a View that has every write which was acknowledged before the call, if the

@@ -33,15 +33,20 @@ func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 func withPatience(t *testing.T, test func(t *testing.T, g *rig, dial func() *client)) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newRig(t, Options{Now: time.Now})
-		p := &pipes{make(chan net.Conn), make(chan struct{})}
-		serveOn(t, p, NewHTTPServer(g.handler, nil, DefaultLimits()))
-		test(t, g, func() *client {
-			mine, theirs := net.Pipe()
-			p.conns <- theirs
-			t.Cleanup(func() { mine.Close() })
-			return newClient(t, mine)
-		})
+		test(t, g, g.listenInMemory(t))
 	})
+}
+
+// listenInMemory is listen for connections without a network, and so without buffers.
+func (g *rig) listenInMemory(t *testing.T) (dial func() *client) {
+	p := &pipes{make(chan net.Conn), make(chan struct{})}
+	serveOn(t, p, NewHTTPServer(g.handler, nil, DefaultLimits()))
+	return func() *client {
+		mine, theirs := net.Pipe()
+		p.conns <- theirs
+		t.Cleanup(func() { mine.Close() })
+		return newClient(t, mine)
+	}
 }
 
 // pass lets the bubble's time pass.

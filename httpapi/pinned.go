@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"math"
 	"net/http"
 	"os"
 	"sync"
@@ -49,6 +50,19 @@ func (h *handler) pinSince(w http.ResponseWriter, size, before int64) (_ http.Re
 	return pinned, h.Budget.Pin(budget.Pin{
 		Account: h.Budget.Account(context.Background()), Size: size, Abort: pinned.abort,
 		Replaced: func() int64 { return h.server.View().Replaced() - before },
+	})
+}
+
+// pinBody is pin for a response that keeps size bytes of its request's body. The tree does not share
+// these bytes, so they count at once.
+func (h *handler) pinBody(w http.ResponseWriter, r *http.Request, size int64) (_ http.ResponseWriter, release func()) {
+	if size == 0 {
+		return w, func() {}
+	}
+	pinned := &pinnedWriter{ResponseWriter: w}
+	return pinned, h.Budget.Pin(budget.Pin{
+		Account: h.Budget.Account(r.Context()), Remote: r.RemoteAddr, Size: size, Abort: pinned.abort,
+		Replaced: func() int64 { return math.MaxInt64 },
 	})
 }
 

@@ -31,6 +31,8 @@ type transaction struct {
 	progress
 	exact    bool   // see additions
 	untagged []bool // the GETs whose client may not know a tag; nil without passwords
+	result   txn.Result
+	replaced int64 // View.Replaced from before the transaction
 }
 
 func (h *handler) serveTxn(w http.ResponseWriter, r *http.Request) {
@@ -43,7 +45,12 @@ func (h *handler) serveTxn(w http.ResponseWriter, r *http.Request) {
 	} else {
 		t.client = h.count(r, "")
 	}
-	if err != nil {
+	w, release := h.pinBody(w, r, f.reserved) // the response needs the operations
+	defer release()
+	f.release()
+	if err == nil {
+		t.answer(w)
+	} else {
 		t.status = h.fail(w, r, err)
 	}
 	t.client.Transferred(requestBytes(r) + int(t.sent))
@@ -78,7 +85,7 @@ func (t *transaction) parse(f *form) error {
 	return nil
 }
 
-// execute is handler.execute for a transaction.
+// execute checks the rights, and carries out the operations. It sends no response.
 func (t *transaction) execute() error {
 	h := t.h
 	if err := h.awaitState(t.w, t.r); err != nil {
@@ -101,14 +108,13 @@ func (t *transaction) execute() error {
 			return err
 		}
 	}
-	var result txn.Result
-	replaced := v.Replaced()
+	t.replaced = v.Replaced()
 	if t.ops.ReadOnly() {
-		result, err = t.readOnly(detachedContext(t.r))
+		t.result, err = t.readOnly(detachedContext(t.r))
 	} else {
 		ctx, done := h.writeContext(t.w, t.r)
 		timed := &timingContext{Context: traffic.WithClient(ctx, t.client)}
-		result, err = h.server.(txn.Transactor).Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
+		t.result, err = h.server.(txn.Transactor).Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
 			_, err := t.authorize()
 			return err
 		}}, t.ops)
@@ -118,10 +124,9 @@ func (t *transaction) execute() error {
 	switch t.executed = h.Now().Sub(t.started); {
 	case err != nil:
 		return err
-	case result.Err != nil:
-		return &opError{result.Err, result.Failed}
+	case t.result.Err != nil:
+		return &opError{t.result.Err, t.result.Failed}
 	}
-	t.answer(&result, replaced)
 	return nil
 }
 
@@ -188,9 +193,9 @@ func (t *transaction) checkRights(v *store.View, now access.State) (user string,
 	return user, nil
 }
 
-// answer sends the results in bounded memory. replaced is View.Replaced from before the transaction.
-func (t *transaction) answer(result *txn.Result, replaced int64) {
-	h, w, v := t.h, t.w, t.h.server.View()
+// answer sends the results in bounded memory.
+func (t *transaction) answer(w http.ResponseWriter) {
+	h, result, v := t.h, &t.result, t.h.server.View()
 	var size int64
 	for _, a := range result.Answers {
 		if a.Event != nil {
@@ -201,7 +206,7 @@ func (t *transaction) answer(result *txn.Result, replaced int64) {
 	}
 	h.setHeaders(w, result.Index, v)
 	if size > chunkSize {
-		pinned, release := h.pinSince(w, size, replaced)
+		pinned, release := h.pinSince(w, size, t.replaced)
 		defer release()
 		w = pinned
 	}

@@ -16,7 +16,7 @@ import (
 const maxHeld = 4 << 10
 
 // write sends a command through the log and answers with its event.
-func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command, p *progress) error {
+func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command, f *form, p *progress) error {
 	held, ok := w.(ability.HoldingWriter)
 	if ok && (!held.MayWait() || (h.server.Crowded() && held.OnlyWrites() && r.ContentLength <= maxHeld && !h.cutOff())) {
 		return h.writeLater(held, r, c, p)
@@ -32,6 +32,9 @@ func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command
 	p.executed = h.Now().Sub(p.started)
 	if err != nil {
 		return err
+	}
+	if result.Err == nil {
+		f.drop(c) // the response shows only values of the tree, which answerWrite pins
 	}
 	return h.answerWrite(w, &result, p)
 }
