@@ -33,12 +33,9 @@ func TestStatusNotesOversights(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	all := c.Members()
-	for i := range 6 {
-		c.MoveLeader(all[i%2])
-	}
 	all[2].Stop()
 	all[2].Launch("--enable-v2=false")
 	server.Pando(t, "--endpoints", all[0].Endpoint, "--no-sync", "user", "add", "root:secret")
 	server.Pando(t, "--endpoints", all[0].Endpoint, "--no-sync", "auth", "enable")
-	awaitStatus(t, all[0].Endpoint, "Note: The leader keeps changing", "Note: m2 does not serve the v2 API", "Note: Anybody may write")
+	awaitStatus(t, all[0].Endpoint, "Note: m2 does not serve the v2 API", "Note: Anybody may write")
 }

@@ -22,6 +22,16 @@ type observer struct {
 	syncTime    time.Duration // each sync weighs an eighth less than the next
 	lastSync    time.Duration
 	syncedAt    time.Time
+	stalled     [3]time.Time // when the last few syncs of over a second ended, the oldest first
+}
+
+// lately is how long changes of the leader and stalls of the disk count.
+const lately = 10 * time.Minute
+
+// pushNow drops the oldest time, and appends the current time.
+func pushNow(times []time.Time) {
+	copy(times, times[1:])
+	times[len(times)-1] = time.Now()
 }
 
 // LeaderChanged wakes those who watch.
@@ -36,8 +46,7 @@ func (o *observer) LeaderChanged(leader uint64) {
 		o.former, o.lastLeader = o.leader, time.Now()
 	}
 	if leader != 0 && o.former != 0 && leader != o.former {
-		copy(o.elected[:], o.elected[1:])
-		o.elected[len(o.elected)-1] = time.Now()
+		pushNow(o.elected[:])
 	}
 	o.leader = leader
 	if o.changed != nil {
@@ -57,7 +66,7 @@ func (m *Member) LastLeader() uint64 {
 func (m *Member) LeaderFlaps() bool {
 	m.observer.mu.Lock()
 	defer m.observer.mu.Unlock()
-	return time.Since(m.observer.elected[0]) < 10*time.Minute
+	return time.Since(m.observer.elected[0]) < lately
 }
 
 // leaderTimes returns when this process first and last knew a leader. Both are zero if it never has.
@@ -88,6 +97,16 @@ func (o *observer) Synced(took time.Duration) {
 	sample := min(took, o.lastSync)
 	before := cmp.Or(o.syncTime, sample)
 	o.syncTime, o.lastSync, o.syncedAt = before+(sample-before)/8, took, time.Now()
+	if took > time.Second {
+		pushNow(o.stalled[:])
+	}
+}
+
+// DiskStalls reports whether three syncs in the last ten minutes have each taken over a second.
+func (m *Member) DiskStalls() bool {
+	m.observer.mu.Lock()
+	defer m.observer.mu.Unlock()
+	return time.Since(m.observer.stalled[0]) < lately
 }
 
 // SyncTime is the mean time of the last few syncs of the log, and when the last one ended.

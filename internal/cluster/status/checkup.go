@@ -49,7 +49,8 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	if now.Unhealthy == "" && r.Member.ReadIndex(ctx) != nil {
 		now.Unhealthy = "its linearizable reads time out"
 	}
-	now.DiskStuck = r.Member.Status().DiskStuck
+	now.Uptime = time.Since(r.started).Seconds()
+	now.DiskStuck, now.DiskStalls = r.Member.Status().DiskStuck, r.Member.DiskStalls()
 	now.FilesMissing, now.FilesDamaged = r.Files()
 	now.Migrating = r.Member.Compat.Migrating()
 	now.EarlierCluster, now.NamesOnlyItself = r.EarlierCluster(), r.namesOnlyItself()

@@ -36,7 +36,9 @@ func TestJudge(t *testing.T) {
 		{b: `"status":{"clockAheadSeconds":-61}`, want: "The clock of b is 1m1s behind"},
 		{b: `"status":{"certificate":{"leftSeconds":4e5,"lifeSeconds":1e6}}`},
 		{b: `"status":{"certificate":{"leftSeconds":3e5,"lifeSeconds":1e6}}`, want: "The certificate of b expires in 3 days"},
-		{a: `"status":{"appends":{"2":0.2}}`, want: "b is slow"},
+		{a: `"status":{"appends":{"2":0.2}}`}, // b is far away
+		{b: `"status":{"diskStalls":true}`, want: "b is slow"},
+		{b: `"status":{"leaderFlaps":true}`},
 		{a: `"status":{"applied":5001}`, want: "b is 5001 entries behind"},
 		{b: `"status":{"applied":1}`},
 		{b: `"status":{"backup":{"everySeconds":60,"ageSeconds":420}}`},

@@ -94,13 +94,17 @@ type Status struct {
 	FilesMissing bool   `json:"filesMissing,omitempty"`
 	FilesDamaged bool   `json:"filesDamaged,omitempty"`
 	Migrating    bool   `json:"migrating,omitempty"` // the cluster still admits etcd 3
+	// DiskStalls says that three syncs in the last ten minutes have each taken over a second.
+	DiskStalls bool `json:"diskStalls,omitempty"`
+	// Uptime is how long ago the member started. Releases up to 1.6.0 do not send it.
+	Uptime float64 `json:"uptimeSeconds,omitempty"`
 	// EarlierCluster has the peer URLs of a member of another cluster that takes this single server for its peer.
 	EarlierCluster string `json:"earlierCluster,omitempty"`
 	// NamesOnlyItself says that the member's --initial-cluster lacks the other members.
 	NamesOnlyItself bool `json:"namesOnlyItself,omitempty"`
 	// StaleCertificates says that the member cannot load its changed certificate files.
 	StaleCertificates bool  `json:"staleCertificates,omitempty"`
-	LeaderFlaps       bool  `json:"leaderFlaps,omitempty"` // it has seen many leaders lately
+	LeaderFlaps       bool  `json:"leaderFlaps,omitempty"` // five changes in ten minutes; only for scripts
 	GuestWrites       bool  `json:"guestWrites,omitempty"` // all v2 keys, although there are passwords
 	ServesV2          *bool `json:"servesV2,omitempty"`
 	// AtLimit is "connections", "watchers" or "streams" while the member refuses more of them.

@@ -147,7 +147,10 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 	if s.ClockAhead < 0 {
 		direction = "behind"
 	}
-	delay := max(s.Sync, m.Append)
+	slowness := fmt.Sprintf("Its disk takes %.0f ms to store a write.", 1000*s.Sync)
+	if s.Sync <= slowWrite {
+		slowness = "Its disk has stalled for over a second at least three times in the last ten minutes."
+	}
 	absent, address := m.Name == "" && !m.Connected, strings.Join(m.PeerURLs, ", ")
 	return []trouble{{
 		label: "wrong clock", applies: math.Abs(s.ClockAhead) > 1,
@@ -155,9 +158,9 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		help: "TTLs go by the cluster's time, which needs most clocks to be right. Run NTP on all members.",
 		page: "reference/troubleshooting.md#a-clock-is-wrong",
 	}, {
-		label: "slow", applies: delay > slowWrite,
+		label: "slow", applies: s.Sync > slowWrite || s.DiskStalls,
 		text: m.called() + " is slow",
-		help: fmt.Sprintf("It takes %.0f ms to store a write. Look at its disk, and at the network.", 1000*delay),
+		help: slowness + " Look for other programs that use that disk.",
 		page: "reference/troubleshooting.md#the-disk-is-slow",
 	}, {
 		label: "behind", applies: m.Behind > manyEntries,
@@ -204,11 +207,6 @@ func (c *Cluster) clusterNotes() []trouble {
 		text: "Anybody may write all v2 keys, although passwords are on",
 		help: "The role guest allows that. Take its permissions away once your programs log in.",
 		page: "security.md#passwords-for-the-v2-api",
-	}, {
-		note: true, applies: c.anybody(func(s Status) bool { return s.LeaderFlaps }),
-		text: "The leader keeps changing",
-		help: "It has changed five times in ten minutes. Unless you have restarted members, read their logs.",
-		page: "reference/troubleshooting.md#the-leader-keeps-changing",
 	}, {
 		note: true, applies: c.anybody(func(s Status) bool { return s.Migrating }),
 		text: "The move from etcd is not finished",
