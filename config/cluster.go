@@ -86,6 +86,7 @@ func (f *flags) cluster(c *Config) error {
 		c.InitialCluster = members
 		f.warnOfLocalMembers(members)
 		if self := c.self(); self != nil && leadTo(listen, advertise, self.PeerURLs) {
+			c.givenPeer = self.PeerURLs
 			if len(members) == 1 {
 				self.PeerURLs = f.reachablePeer(self.PeerURLs)
 			}
@@ -96,6 +97,9 @@ func (f *flags) cluster(c *Config) error {
 	peers := advertised(listen, advertise)
 	if peers == nil { // the system chooses the port, and there is nobody to tell
 		peers = advertise.urls
+	}
+	if advertise.given {
+		c.givenPeer = advertise.urls
 	}
 	c.peerPatterns, c.AdvertisePeer = peers, f.reachablePeer(peers)
 	if c.InitialCluster == nil {
@@ -108,6 +112,10 @@ func (f *flags) cluster(c *Config) error {
 	}
 	return nil
 }
+
+// PeerURLsAreGiven reports whether the settings spell out AdvertisePeer. Otherwise those URLs are
+// derived from defaults, listeners or the machine's address.
+func (c *Config) PeerURLsAreGiven() bool { return slices.Equal(c.givenPeer, c.AdvertisePeer) }
 
 // warnOfLocalMembers: such members find each other on one machine only. Their URLs stay, since all have to make the same IDs of
 // them.

@@ -102,6 +102,7 @@ type Config struct {
 	shadowedTLS                     error  // see CheckTakeover
 
 	clientPatterns, peerPatterns []string // see AdvertisePatterns
+	givenPeer                    []string // see PeerURLsAreGiven
 	defaultDataDir               bool
 	certHosts                    hostList
 	scrubEvery                   goTime

@@ -53,7 +53,7 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	now.DiskStuck, now.DiskStalls = r.Member.Status().DiskStuck, r.Member.DiskStalls()
 	now.FilesMissing, now.FilesDamaged = r.Files()
 	now.Migrating = r.Member.Compat.Migrating()
-	now.EarlierCluster, now.NamesOnlyItself = r.EarlierCluster(), r.namesOnlyItself()
+	now.EarlierCluster, now.Mismatch = r.EarlierCluster(), r.compareSettings()
 	now.AtLimit = r.reachedLimit()
 	if wait.Closed(r.Member.Guarded()) {
 		now.OpenClientPort, now.OpenPeerPort = r.Ports.Unguarded()
@@ -70,13 +70,6 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 		}
 	}
 	return now
-}
-
-// namesOnlyItself reports whether this member has peers, but would found a cluster of one on an empty disk.
-func (r *Reporter) namesOnlyItself() bool {
-	cfg := r.Member.Config
-	findsOthers := cfg.SelfManaged() || cfg.JoinExisting || cfg.Discovery.URL+cfg.Discovery.SRV != ""
-	return !findsOthers && len(cfg.InitialCluster) == 1 && len(r.Member.View().Members()) > 1
 }
 
 // guestWritesAll reports whether v2 has passwords that protect no key, as it has after `auth enable`.

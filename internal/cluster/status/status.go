@@ -3,6 +3,7 @@
 //
 //	status.go    what a member says about itself to the others
 //	checkup.go   what it adds for an overview
+//	settings.go  how its settings differ from the stored members
 //	overview.go  all members, for the page and `pando status`
 //	fitness.go   whether a member can be handed the leadership
 //	metrics.go   what /metrics, /v2/stats and /debug/vars read

@@ -138,7 +138,8 @@ func (c *Cluster) judgeMember(m *Member) (found []trouble) {
 		m.BackupLate = s.Backup.Failing || orZero(s.Backup.Age) > 2*s.Backup.Every+300
 	}
 	var labels []string
-	for rank, t := range slices.Concat(damages(m, s), c.outages(m, s), shortages(m, s), portTroubles(m, s), c.warnings(m, s)) {
+	possible := slices.Concat(damages(m, s), s.Mismatch.troubles(m), c.outages(m, s), shortages(m, s), portTroubles(m, s), c.warnings(m, s))
+	for rank, t := range possible {
 		if t.applies {
 			t.rank = rank
 			found = append(found, t)

@@ -100,8 +100,7 @@ type Status struct {
 	Uptime float64 `json:"uptimeSeconds,omitempty"`
 	// EarlierCluster has the peer URLs of a member of another cluster that takes this single server for its peer.
 	EarlierCluster string `json:"earlierCluster,omitempty"`
-	// NamesOnlyItself says that the member's --initial-cluster lacks the other members.
-	NamesOnlyItself bool `json:"namesOnlyItself,omitempty"`
+	Mismatch
 	// StaleCertificates says that the member cannot load its changed certificate files.
 	StaleCertificates bool  `json:"staleCertificates,omitempty"`
 	LeaderFlaps       bool  `json:"leaderFlaps,omitempty"` // five changes in ten minutes; only for scripts

@@ -192,11 +192,6 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		text: m.called() + " does not serve the v2 API, but other members do",
 		help: "v2 clients get 404 there. Give all members the same --enable-v2.",
 		page: "reference/settings.md",
-	}, {
-		note: true, applies: s.NamesOnlyItself,
-		text: "The --initial-cluster of " + m.called() + " names only itself",
-		help: "On an empty disk it would begin a second cluster. List all members there, and add --initial-cluster-state existing.",
-		page: "reference/static-cluster.md#add-a-member",
 	}}
 }
 
