@@ -3,6 +3,7 @@ package survey
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"net/url"
 	"slices"
 
@@ -83,6 +84,10 @@ func (v *visit) complete(c *overview.Cluster, m *overview.Member) {
 	if v.view != nil {
 		seen := v.view.Member(m.ID)
 		m.MissedBy = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.MissedBy, seen.MissedBy))))
+		failures := map[string]string{}
+		maps.Copy(failures, m.PeerErrors)
+		maps.Copy(failures, seen.PeerErrors)
+		m.PeerErrors = failures
 		if v.view.Self == m.ID && seen.Status != nil { // an older release passes on only the fields that it knows
 			own := *seen.Status
 			own.Applied = cmp.Or(m.Status, &own).Applied // a lag needs indexes of one moment

@@ -10,6 +10,7 @@
 package peer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding"
@@ -110,11 +111,21 @@ func (r Route[Q, A]) Call(ctx context.Context, n Network, to uint64, limit time.
 		return answer, err
 	}
 	if status != r.success() {
-		refusal := &Refusal{Status: status}
-		_ = json.Unmarshal(text, refusal) // not each has a message
-		return answer, refusal
+		return answer, readRefusal(status, text)
 	}
 	return decode[A](text)
+}
+
+// readRefusal returns an error that is or wraps a *Refusal. A peer port gives its reason in plain text
+// if the caller has the wrong scheme, cluster or member.
+func readRefusal(status int, text []byte) error {
+	refusal := &Refusal{Status: status}
+	err := json.Unmarshal(text, refusal)
+	byPort := status == http.StatusBadRequest || status == http.StatusPreconditionFailed
+	if err != nil && byPort && len(text) > 0 {
+		return fmt.Errorf("%w: %.200s", refusal, bytes.TrimSpace(text))
+	}
+	return refusal
 }
 
 // Handle answers the calls of other members. An error that is no *Refusal is not shown to them.

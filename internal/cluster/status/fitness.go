@@ -33,8 +33,8 @@ func (r *Reporter) FitToLead(ctx context.Context, m store.Member, applied uint64
 	if !connected || !compat.IsPando(m) {
 		return connected
 	}
-	s := r.ask(ctx, m.ID, statusOnly, wait.Stretch(time.Second, r.Member.Config.Election))
-	if s == nil || s.Applied < applied {
+	s, err := r.ask(ctx, m.ID, statusOnly, wait.Stretch(time.Second, r.Member.Config.Election))
+	if err != nil || s.Applied < applied {
 		return false
 	}
 	slowDisk := s.Sync > r.Member.Config.Election.Seconds()

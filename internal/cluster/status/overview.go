@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -37,7 +38,7 @@ func (r *Reporter) look() overview.Cluster {
 	all := overview.Cluster{
 		Self: raft.FormatID(st.MemberID), V2: r.Guard.Serves(v, access.WithV2), V3: r.Gate.Serves(),
 		Shares: len(v.CompleteShares()), Raised: r.Member.Database().Usage().Alarms,
-		Members: peer.Each(v.Members(), r.lookAt), Passwords: r.Guard.HasPasswords(),
+		Members: peer.Each(r.Member.ListedMembers(), r.lookAt), Passwords: r.Guard.HasPasswords(),
 		SiteDanger: sites.Danger(r.Member),
 	}
 	if st.Leader != 0 {
@@ -56,17 +57,21 @@ func (r *Reporter) lookAt(m store.Member) overview.Member {
 	if found, ok := r.Checker.Verdict().Findings[m.ID]; ok {
 		seen.Differs = found.Kind.Advice()
 	}
-	switch {
-	case m.ID == r.Member.MemberID():
+	if m.ID == r.Member.MemberID() {
 		seen.Connected, seen.Status = true, new(r.checkup(context.Background()))
-	case m.Name != "" || seen.Connected:
-		limit := checkupTimeout
-		if seen.Connected {
-			limit = r.forDistance(limit)
-		}
-		seen.Status = r.ask(context.Background(), m.ID, fullCheckup, limit)
-		if !seen.Connected || (seen.Status == nil && compat.IsPando(m)) {
-			seen.MissedBy = []string{raft.FormatID(r.Member.MemberID())}
+		return seen
+	}
+	limit := checkupTimeout
+	if seen.Connected {
+		limit = r.forDistance(limit)
+	}
+	var err error
+	seen.Status, err = r.ask(context.Background(), m.ID, fullCheckup, limit)
+	if !seen.Connected || (err != nil && compat.IsPando(m)) {
+		self := raft.FormatID(r.Member.MemberID())
+		seen.MissedBy = []string{self}
+		if err != nil {
+			seen.PeerErrors = map[string]string{self: fmt.Sprintf("%.400s", err)}
 		}
 	}
 	return seen

@@ -11,6 +11,8 @@ package status
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -105,14 +107,20 @@ func New(s Sources) *Reporter {
 	return r
 }
 
-// ask returns the status of another member, or nil if that member does not answer.
-func (r *Reporter) ask(ctx context.Context, id uint64, q question, limit time.Duration) *overview.Status {
+// ask returns the status of another member. Its error is worded for an operator.
+func (r *Reporter) ask(ctx context.Context, id uint64, q question, limit time.Duration) (*overview.Status, error) {
 	answer, err := route.Call(ctx, r.Peers, id, limit, q)
-	// Another member may have its address by now. Streams are connected only with the right one.
-	if err == nil && (answer.ID == raft.FormatID(id) || (answer.ID == "" && r.Links.Active(id))) {
-		return &answer
+	switch {
+	case err == context.DeadlineExceeded: // errors.Is would also match a dial's timeout, which says more
+		return nil, fmt.Errorf("no response within %v", limit)
+	case peer.StatusOf(err) != 0:
+		return nil, fmt.Errorf("HTTP %d %w", peer.StatusOf(err), err)
+	case err != nil:
+		return nil, err
+	case answer.ID == raft.FormatID(id), answer.ID == "" && r.Links.Active(id): // streams connect only to the right member
+		return &answer, nil
 	}
-	return nil
+	return nil, errors.New("another member responds there")
 }
 
 // PeerNeedsCompaction reports whether another member finds its v3 database large. A member that does

@@ -56,7 +56,7 @@ func (c *Cluster) Judge() {
 	}
 	if c.viewerCannotDial() {
 		c.report(c.viewer()+" cannot open connections to the other voters", "A quorum still confirms its reads, so the "+
-			"fault is probably on its own side. Check its firewall and its log.", "reference/troubleshooting.md#pandopeeraway")
+			"fault is probably on its own side.", peerAway)
 	}
 	for _, alarm := range c.Raised {
 		c.report("The alarm "+alarm+" is raised",
@@ -100,7 +100,9 @@ func (c *Cluster) Member(id string) Member {
 func (m Member) called() string { return cmp.Or(m.Name, m.ID) }
 
 // viewer says whose view of the cluster this is.
-func (c *Cluster) viewer() string { return cmp.Or(c.Member(c.Self).Name, c.Self, "This client") }
+func (c *Cluster) viewer() string { return c.nameOf(c.Self) }
+
+func (c *Cluster) nameOf(id string) string { return cmp.Or(c.Member(id).Name, id, "This client") }
 
 // viewerCannotDial reports whether the viewer is healthy, although there are several other voters and
 // it reaches none of them.

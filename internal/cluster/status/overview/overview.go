@@ -34,7 +34,7 @@ type BadEndpoint struct {
 // Member is a member as another one sees it.
 type Member struct {
 	ID         string   `json:"id"`
-	Name       string   `json:"name"` // "" before it has ever started
+	Name       string   `json:"name"` // "" until an added member has started
 	ClientURLs []string `json:"clientURLs"`
 	PeerURLs   []string `json:"peerURLs"`
 	Connected  bool     `json:"connected"`
@@ -47,6 +47,8 @@ type Member struct {
 	Unhealthy string `json:"unhealthy,omitempty"`
 	// MissedBy has the IDs of the members that are not connected to this member, or get no report from it.
 	MissedBy []string `json:"missedBy,omitempty"`
+	// PeerErrors has the errors that those members got from this member's peer port, by their IDs.
+	PeerErrors map[string]string `json:"peerErrors,omitempty"`
 
 	Site             string `json:"site,omitempty"`
 	AvoidsLeadership bool   `json:"avoidsLeadership,omitempty"`

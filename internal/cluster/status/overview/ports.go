@@ -76,8 +76,8 @@ func (c *Cluster) endpointTroubles() (all []trouble) {
 			t.text = "A different cluster responds at " + e.URL
 			t.help = "Clients get other keys there (" + e.Reason + "). Keep all data directories."
 		} else if m.ID != "" {
-			t.text = "This client cannot reach " + m.called() + " at " + e.URL
-			t.help += " If other clients fail too, check the firewall, any certificate, and --advertise-client-urls."
+			t.text = "This client cannot reach " + m.called() + " at " + e.URL + " (" + e.Reason + ")"
+			t.help = "If other clients fail too, check --listen-client-urls, --advertise-client-urls, the firewall and any certificate."
 		}
 		all = append(all, t)
 	}

@@ -56,51 +56,62 @@ func damages(m *Member, s Status) []trouble {
 	}}
 }
 
-func (c *Cluster) outages(m *Member, s Status) []trouble {
-	const peerAway = "reference/troubleshooting.md#pandopeeraway"
-	harmless := ""
+const peerAway = "reference/troubleshooting.md#a-member-cannot-be-reached"
+
+// failedCall says where a member was called, and with which error. The caller "" is this client.
+func (c *Cluster) failedCall(caller string, m *Member) string {
+	urls, reason := m.PeerURLs, m.PeerErrors[caller]
+	for _, e := range c.BadEndpoints {
+		if caller == "" && e.Member == m.ID {
+			urls, reason = []string{e.URL}, e.Reason
+		}
+	}
+	call := c.nameOf(caller) + " has no connection to " + strings.Join(urls, ", ")
+	if reason == "" { // releases up to 1.6.0 report none
+		return call + "."
+	}
+	return call + ": " + strings.TrimSuffix(reason, ".") + "."
+}
+
+// absence applies if the viewer has no contact with a member.
+func (c *Cluster) absence(m *Member) trouble {
+	t := trouble{
+		label: "unreachable", applies: !m.Connected || (m.Status == nil && len(m.MissedBy) > 0),
+		text: m.called() + " cannot be reached", help: c.failedCall(c.Self, m), page: peerAway,
+	}
+	switch {
+	case m.Connected:
+		t.label, t.text = "no report", m.called()+" does not respond to "+c.viewer()
+	case m.Status != nil:
+		t.label, t.text = "cut off", m.called()+" is cut off from "+c.viewer()
+	case m.Name == "":
+		t.text = "The new member " + t.text
+	}
 	if m.Replica {
-		harmless = " It is a read replica, so no write waits for it."
+		t.help += " The member is a read replica, so no write waits for it."
 	}
-	port := "peer"
-	if c.Self == "" {
-		port = "client"
-	}
-	var missed, missedAt []string // members that work for others
+	return t
+}
+
+func (c *Cluster) outages(m *Member, s Status) []trouble {
+	var missed, calls []string // members that work for others
 	for _, other := range c.Members {
 		if other.Connected && other.Status != nil && slices.Contains(other.MissedBy, m.ID) {
-			missed, missedAt = append(missed, other.called()), append(missedAt, other.PeerURLs...)
+			missed, calls = append(missed, other.called()), append(calls, c.failedCall(m.ID, &other))
 		}
 	}
 	why := cmp.Or(s.Unhealthy, m.Unhealthy)
 	alarmed := strings.HasPrefix(why, "ALARM") && (s.V3Full || s.FilesDamaged || len(c.Raised) > 0)
 	explained := alarmed || c.Leader == "" || !m.Connected || s.Quarantined || s.DiskFull || s.DiskStuck
-	silent := m.Connected && m.Status == nil
-	return []trouble{{
-		label: "unreachable", applies: m.Name != "" && !m.Connected && m.Status == nil,
-		text: m.called() + " cannot be reached",
-		help: c.viewer() + " gets no response. Check that " + m.called() + " runs, and that its " + port + " port is open." + harmless,
-		page: peerAway,
-	}, {
-		label: "cut off", applies: m.Name != "" && !m.Connected && m.Status != nil,
-		text: m.called() + " is cut off from " + c.viewer(),
-		help: "Both members run. Check the network between their peer ports, and their logs." + harmless,
-		page: peerAway,
-	}, {
-		label: "no report", applies: silent && len(m.MissedBy) > 0,
-		text: m.called() + " does not respond to " + c.viewer(),
-		help: "It is frozen, or new connections between the two members fail. Read both logs.",
-		page: peerAway,
-	}, {
-		note: true, applies: silent && len(m.MissedBy) == 0,
+	return []trouble{c.absence(m), {
+		note: true, applies: m.Connected && m.Status == nil && len(m.MissedBy) == 0,
 		text: "The health of " + m.called() + " is unknown",
 		help: "It gives no report, as is usual for etcd. Run `pando status` where its client port can be reached.",
 		page: "monitoring.md#health",
 	}, {
 		label: "partly cut off", applies: m.Connected && missed != nil,
 		text: m.called() + " cannot connect to " + strings.Join(missed, ", "),
-		help: "It dials " + strings.Join(missedAt, ", ") + ". Check that address, the network, and the peer " +
-			"certificates at both ends. The members' logs have the error.",
+		help: strings.Join(calls, " "),
 		page: peerAway,
 	}, {
 		label: "unhealthy", applies: why != "" && !explained,
@@ -151,7 +162,6 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 	if s.Sync <= slowWrite {
 		slowness = "Its disk has stalled for over a second at least three times in the last ten minutes."
 	}
-	absent, address := m.Name == "" && !m.Connected, strings.Join(m.PeerURLs, ", ")
 	return []trouble{{
 		label: "wrong clock", applies: math.Abs(s.ClockAhead) > 1,
 		text: fmt.Sprintf("The clock of %s is %s %s", m.called(), Span(math.Abs(s.ClockAhead)), direction),
@@ -172,16 +182,6 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 		text: "The backups of " + m.called() + " fail",
 		help: "Its log says why. The earlier backups are kept.",
 		page: "backup.md#scheduled-backups",
-	}, {
-		label: "not joined", applies: absent && m.Replica,
-		text: "A new member has not finished joining",
-		help: "It is at " + address + ". Start it again with the same --join, or remove it.",
-		page: "clustering.md#a-secure-cluster",
-	}, {
-		label: "not started", applies: absent && !m.Replica,
-		text: "A new member has not started",
-		help: "It was added for " + address + ". Start it with --initial-cluster-state existing, or remove it.",
-		page: "reference/static-cluster.md#add-a-member",
 	}, {
 		label: "two clusters", applies: s.EarlierCluster != "",
 		text: "An earlier cluster still takes " + m.called() + " for its member",
