@@ -32,6 +32,15 @@ func (p *Ports) ReviewCertificates() (all []metrics.Certificate) {
 	return all
 }
 
+// revoked reports whether the client port would refuse a verified chain, whatever its dates are.
+func (p *Ports) revoked(chain []*x509.Certificate) bool {
+	if p.cfg.SelfManaged() {
+		return p.enrollment.Revoked(chain[0])
+	}
+	check := p.clients.certs.Client().VerifyConnection // both directions have the same check
+	return check != nil && check(tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{chain}}) != nil
+}
+
 // StaleCertificates reports whether the member could not start again with its certificate files. A
 // self-managed member would write them anew.
 func (p *Ports) StaleCertificates() bool {

@@ -33,6 +33,7 @@ type Enrollment interface {
 	AcceptClient(*x509.Certificate) error
 	AwaitClient(context.Context, *x509.Certificate)
 	ClientDue(*x509.Certificate) time.Time
+	Revoked(*x509.Certificate) bool
 	CertificateEnds() []metrics.Certificate
 }
 
@@ -67,7 +68,7 @@ func (p *Ports) loadCertificates(kind Kind) (err error) {
 	if p.peers.certs, err = tlsconfig.Load(peer); err == nil {
 		p.clients.certs, err = tlsconfig.Load(client)
 	}
-	p.metrics.certs = p.clients.certs
+	p.metrics.certs, p.presented.Revoked = p.clients.certs, p.revoked
 	if errors.Is(err, tlsconfig.ErrMakeUp) {
 		err = fsys.Advise(host.FS(), err, cfg.DataDir)
 	}

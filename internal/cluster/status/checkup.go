@@ -61,6 +61,9 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	now.StaleCertificates, now.LeaderFlaps = r.Ports.StaleCertificates(), r.Member.LeaderFlaps()
 	now.ServesV2 = new(r.Guard.Serves(r.Member.View(), access.WithV2))
 	now.GuestWrites = *now.ServesV2 && r.guestWritesAll()
+	passwords := r.Guard.Now()
+	openV2, openV3 := *now.ServesV2 && (!passwords.V2 || now.GuestWrites), r.Gate.Serves() && !passwords.V3
+	now.PasswordsProtect = passwords.Any() && !openV2 && !openV3
 	now.Overdue = map[string]float64{}
 	for _, c := range r.Ports.ReviewCertificates() {
 		left := time.Until(c.Expires).Seconds()

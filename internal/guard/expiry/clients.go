@@ -15,6 +15,8 @@ const maxUses = 256
 type Clients struct {
 	// Due is optional. It judges certificates whose dates do not tell their lifetime.
 	Due func(*x509.Certificate) time.Time
+	// Revoked is optional. The chains that it reports are not listed.
+	Revoked func(chain []*x509.Certificate) bool
 
 	mu   sync.Mutex
 	uses map[holder]*use
@@ -97,6 +99,9 @@ func (c *Clients) List(trusted []*x509.Certificate) (all []Entry) {
 	uses := maps.Clone(c.uses)
 	c.mu.Unlock()
 	for key, u := range uses {
+		if c.Revoked != nil && c.Revoked(u.chain) {
+			continue
+		}
 		entries := Chain(Client, u.chain, trusted)
 		entries[0].User, entries[0].From, entries[0].Due = key.user, key.host, u.due
 		all = append(all, entries...)

@@ -40,10 +40,10 @@ type Entry struct {
 	From    string // the host of a client that has presented the certificate
 }
 
-// Due returns when a renewal becomes overdue. A short-lived certificate gets a fifth of its lifetime
-// as notice, because tools such as cert-manager renew when a third is left. A lifetime of 0 is unknown.
+// Due returns when a renewal becomes overdue. A short-lived certificate gets a sixteenth of its lifetime
+// as notice, because Vault's agent renews when as little as 7 % is left. A lifetime of 0 is unknown.
 func Due(end time.Time, lifetime time.Duration) time.Time {
-	return end.Add(-min(notice, cmp.Or(lifetime/5, notice)))
+	return end.Add(-min(notice, cmp.Or(lifetime/16, notice)))
 }
 
 func due(c *x509.Certificate) time.Time { return Due(c.NotAfter, c.NotAfter.Sub(c.NotBefore)) }
@@ -63,8 +63,7 @@ func Chain(kind string, chain, trusted []*x509.Certificate) (all []Entry) {
 // issuer returns the longest-lasting certificate of the CA that has signed c. It returns nil for a root.
 func issuer(c *x509.Certificate, candidates []*x509.Certificate) (found *x509.Certificate) {
 	for _, ca := range candidates {
-		keyFits := len(c.AuthorityKeyId) == 0 || bytes.Equal(c.AuthorityKeyId, ca.SubjectKeyId)
-		signed := keyFits && bytes.Equal(c.RawIssuer, ca.RawSubject)
+		signed := bytes.Equal(c.RawIssuer, ca.RawSubject) && keyFits(c, ca)
 		if signed && (found == nil || ca.NotAfter.After(found.NotAfter)) {
 			found = ca
 		}
@@ -73,6 +72,16 @@ func issuer(c *x509.Certificate, candidates []*x509.Certificate) (found *x509.Ce
 		return nil
 	}
 	return found
+}
+
+// keyFits tells CAs of the same name apart. Each scrape calls it for hundreds of certificates, so it
+// checks the signature last.
+func keyFits(c, ca *x509.Certificate) bool {
+	if len(c.AuthorityKeyId) > 0 && len(ca.SubjectKeyId) > 0 {
+		return bytes.Equal(c.AuthorityKeyId, ca.SubjectKeyId)
+	}
+	sameRoot := bytes.Equal(c.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo)
+	return sameRoot || c.CheckSignatureFrom(ca) == nil
 }
 
 // Earliest returns, for each kind and user, the certificate that is due first. An issued certificate

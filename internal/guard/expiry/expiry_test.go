@@ -48,7 +48,7 @@ func TestTimelyRenewalsAreNeverOverdue(t *testing.T) {
 			expectOverdue(t, &c, "")
 		}
 		late := ofApp(time.Hour)
-		time.Sleep(50 * time.Minute)
+		time.Sleep(57 * time.Minute)
 		c.Open(late, "late")
 		expectOverdue(t, &c, "late")
 	})
@@ -84,8 +84,8 @@ func TestOneWarningADay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zap.WarnLevel)
 		var w Warnings
-		list := Chain(Server, ofApp(90*day), nil)
-		for range 90 * 24 {
+		list := Chain(Server, ofApp(365*day), nil)
+		for range 365 * 24 {
 			w.Log(zap.New(core), list)
 			time.Sleep(time.Hour)
 		}

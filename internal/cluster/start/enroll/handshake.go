@@ -45,6 +45,11 @@ func (g *Generations) Vouches(v *store.View, name, generation string) bool {
 	return generation != "" && g.generationsIn(v)[name] == generation
 }
 
+// Revoked reports whether a client's certificate from the cluster's CA has been revoked.
+func (s *Service) Revoked(c *x509.Certificate) bool {
+	return !s.Vouches(s.o.Member.View(), c.Subject.CommonName, c.Subject.SerialNumber)
+}
+
 // AcceptClient says why a certificate of the cluster's CA is refused on the client port.
 func (s *Service) AcceptClient(c *x509.Certificate) error {
 	switch v, name := s.o.Member.View(), c.Subject.CommonName; {
@@ -56,7 +61,7 @@ func (s *Service) AcceptClient(c *x509.Certificate) error {
 		return fmt.Errorf("its certificate for %q has expired: `pando cert` makes a new one", name)
 	case !s.Secured(v):
 		return errors.New("this member does not know the cluster's users yet: it has to catch up first")
-	case !s.Vouches(v, name, c.Subject.SerialNumber):
+	case s.Revoked(c):
 		return fmt.Errorf("its certificate for %q has been revoked: `pando cert` makes a new one", name)
 	}
 	return nil

@@ -113,6 +113,8 @@ type Status struct {
 	// An open port has a CA, but demands no certificate.
 	OpenClientPort bool `json:"openClientPort,omitempty"`
 	OpenPeerPort   bool `json:"openPeerPort,omitempty"`
+	// PasswordsProtect says that passwords protect every API that the member serves.
+	PasswordsProtect bool `json:"passwordsProtect,omitempty"`
 	// Overdue has the seconds until each overdue certificate expires. The keys are the kinds of package
 	// expiry, and name no user.
 	Overdue map[string]float64 `json:"overdueCertificates,omitempty"`

@@ -41,7 +41,7 @@ func portTroubles(m *Member, s Status) []trouble {
 			help: "It keeps the old certificates, but would not start again. Its log names the file.",
 			page: "reference/tls.md#while-files-are-replaced",
 		}, {
-			label: "open port", applies: s.OpenClientPort,
+			label: "open port", applies: s.OpenClientPort, note: s.PasswordsProtect,
 			text: "The client port of " + name + " has a CA, but demands no certificate",
 			help: "Add --client-cert-auth once all clients have certificates. If they need none, omit --trusted-ca-file.",
 			page: "reference/tls.md#who-is-let-in",
