@@ -15,7 +15,9 @@ import (
 	"pando/config"
 	"pando/internal/cluster/compat/takeover"
 	"pando/internal/history/offsite"
+	"pando/internal/history/recent"
 	"pando/internal/host"
+	"pando/internal/host/logmark"
 	"pando/process"
 	"pando/raft"
 	"pando/server"
@@ -42,10 +44,11 @@ func serve(p *program, args []string) int {
 	process.SeparateCollector(limits)
 	host.RelaxTimers()
 	log, setLevel := process.NewLogger(cfg)
+	log, _ = recent.Attach(log) // the server takes the list over, with the warnings about the settings
 	defer func() { _ = log.Sync() }()
-	log.Info("starting Pando "+config.Version, zap.String("name", cfg.Name))
+	log.Info("starting Pando "+config.Version, zap.String("name", cfg.Name), logmark.Routine)
 	for _, n := range cfg.Notes {
-		log.Log(n.Level, n.Text)
+		log.Log(n.Level, n.Text, markOf(n))
 	}
 	limits.Report(log)
 	sig, err := runServer(cfg, log, setLevel)
@@ -64,6 +67,14 @@ func serve(p *program, args []string) int {
 	}
 	_ = log.Sync()
 	return process.EndBy(sig)
+}
+
+// markOf keeps the warnings about etcd's ignored settings out of `pando status`.
+func markOf(n config.Note) zap.Field {
+	if strings.Contains(n.Text, "has no meaning for pando") {
+		return logmark.Omit
+	}
+	return zap.Skip()
 }
 
 // extendStartTimeout asks systemd for 30 more seconds, so that a long catch-up does not fail the unit.
@@ -107,7 +118,7 @@ func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) b
 			continue
 		case sig := <-signals:
 			signal.Reset(process.StopSignals...)
-			log.Info("received "+sig.String()+" signal, shutting down...", zap.String("signal", sig.String()))
+			log.Info("received "+sig.String()+" signal, shutting down...", zap.String("signal", sig.String()), logmark.Routine)
 			process.Notify(daemon.SdNotifyStopping, log)
 			return sig, p.Close()
 		case <-p.Failed():

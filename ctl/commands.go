@@ -104,8 +104,9 @@ func treeCommands() []*command {
 // adminCommands are about members, users and roles.
 func adminCommands() []*command {
 	return []*command{
-		{name: "status", about: "show the members, and each problem with its fix", define: noFlags(clusterStatus), long: true,
-			example: "pando status                  # exit 1: there is a problem\npando status -o json | jq -r '.problems[].text'"},
+		{name: "status", about: "show the members, their recent warnings, and known problems", define: clusterStatus, long: true,
+			example: "pando status                  # exit 1: there is a problem\npando status --since 12h      # what happened last night\n" +
+				"pando status -o json | jq -r '.problems[].text'"},
 		{name: "cluster-health", about: "ask each member whether it is healthy", define: clusterHealth, long: true, endless: true},
 		{name: "history", words: "[KEY]", about: "show who changed a key; without one, all changes and refusals", define: history, v3: true, long: true,
 			example: "pando history /config/name\npando history -r --since 1h /config\npando history --v3 -o json greeting"},

@@ -25,17 +25,12 @@ const tableRows = 1000
 func history(f *flags) action {
 	recursive := f.Bool("recursive", false, "Also show the keys below KEY.")
 	f.alias("recursive", "r")
-	var since string
-	const aboutSince = "Show only what happened since a `time`: 1h, 2d, 15:04, 2026-01-31 or 2026-01-31T15:04:05Z."
-	f.Func("since", aboutSince, func(text string) (err error) {
-		since, err = sinceParameter(text, time.Now())
-		return err
-	})
+	since := sinceFlag(f, "Show only what happened")
 	return func(ctx context.Context, s *session, words []string) error {
 		if len(words) > 1 {
 			return usage("Error:  history takes one key")
 		}
-		o := client.HistoryOptions{V3: s.v3, Recursive: *recursive, Since: since}
+		o := client.HistoryOptions{V3: s.v3, Recursive: *recursive, Since: *since}
 		if len(words) == 1 {
 			o.Key = cmp.Or(words[0], keyspace.Root)
 		}
@@ -57,6 +52,17 @@ func history(f *flags) action {
 		s.warnOfGaps(gaps)
 		return nil
 	}
+}
+
+// sinceFlag declares --since, whose value is a result of sinceParameter. about begins the flag's help.
+func sinceFlag(f *flags, about string) *string {
+	var since string
+	about += " since a `time`: 1h, 2d, 15:04, 2026-01-31 or 2026-01-31T15:04:05Z."
+	f.Func("since", about, func(text string) (err error) {
+		since, err = sinceParameter(text, time.Now())
+		return err
+	})
+	return &since
 }
 
 // sinceParameter turns what people write for a time into HistoryOptions.Since. A duration stays one,

@@ -12,18 +12,33 @@ import (
 
 	"pando/internal/cli/survey"
 	"pando/internal/cluster/status/overview"
+	"pando/internal/history/audit"
+	"pando/internal/history/recent"
 )
 
-// clusterStatus is `pando status`. Like cluster-health, it prints a JSON result after any failure.
-func clusterStatus(ctx context.Context, s *session, _ []string) error {
-	cluster, err := s.takeSurvey(ctx)
+// statusReport is the JSON of `pando status`.
+type statusReport struct {
+	*overview.Cluster
+	Recent     []recent.Entry `json:"recent"`
+	RecentGaps []audit.Gap    `json:"recentGaps"`
+}
+
+// clusterStatus is `pando status`.
+func clusterStatus(f *flags) action {
+	since := sinceFlag(f, "Show all of the members' warnings")
+	return func(ctx context.Context, s *session, _ []string) error { return s.showStatus(ctx, *since) }
+}
+
+// showStatus prints a JSON result after any failure, as cluster-health does.
+func (s *session) showStatus(ctx context.Context, since string) error {
+	cluster, warnings, err := s.takeSurvey(ctx, cmp.Or(since, briefSpan))
 	if err != nil {
 		unknown := overview.Cluster{Members: []overview.Member{}}
 		unknown.Notes = []overview.Problem{}
 		unknown.Problems = []overview.Problem{{
 			Text: "The cluster cannot be asked", Help: withoutPasswords(s.describe(err)), Page: "reference/troubleshooting.md",
 		}}
-		return cmp.Or(err, s.show(unknown, func() {}))
+		return cmp.Or(err, s.show(statusReport{&unknown, []recent.Entry{}, []audit.Gap{}}, func() {}))
 	}
 	if cluster.Self == "" {
 		s.warn("the server is etcd, has --ui off or needs a longer --timeout, so disks, backups, clocks and sites are not checked")
@@ -33,8 +48,13 @@ func clusterStatus(ctx context.Context, s *session, _ []string) error {
 		cluster.BadEndpoints[i].URL = withoutPasswords(e.URL)
 	}
 	cluster.Judge()
-	err = s.show(cluster, func() {
+	err = s.show(statusReport{cluster, warnings.Recent, warnings.Gaps}, func() {
 		s.printStatusTable(cluster)
+		s.printSummary(cluster)
+		listed := s.printWarnings(warnings, since)
+		if listed && cluster.Healthy { // a problem begins with a blank line anyway
+			fmt.Fprintln(s.out)
+		}
 		s.printVerdict(cluster)
 	})
 	if err == nil && !cluster.Healthy {
@@ -43,12 +63,16 @@ func clusterStatus(ctx context.Context, s *session, _ []string) error {
 	return err
 }
 
-func (s *session) takeSurvey(ctx context.Context) (*overview.Cluster, error) {
+func (s *session) takeSurvey(ctx context.Context, since string) (*overview.Cluster, audit.Warnings, error) {
 	c, err := s.newClient()
 	if err != nil {
-		return nil, err
+		return nil, audit.Warnings{}, err
 	}
-	return survey.Take(ctx, c.Config())
+	cluster, err := survey.Take(ctx, c.Config())
+	if err != nil {
+		return nil, audit.Warnings{}, err
+	}
+	return cluster, survey.Warnings(ctx, c.Config(), cluster, since), nil
 }
 
 func (s *session) printStatusTable(c *overview.Cluster) {
@@ -81,7 +105,7 @@ func quotaUse(used, quota int64) string {
 	return fmt.Sprintf("%d%% used", 100*used/quota)
 }
 
-func (s *session) printVerdict(c *overview.Cluster) {
+func (s *session) printSummary(c *overview.Cluster) {
 	var backups []string
 	for _, m := range c.Members {
 		if m.Status != nil && m.Status.Backup != nil {
@@ -95,6 +119,9 @@ func (s *session) printVerdict(c *overview.Cluster) {
 	if c.Self != "" {
 		fmt.Fprintf(s.out, "Last backup: %s.\n", cell(strings.Join(backups, ", "), "no member reports a schedule"))
 	}
+}
+
+func (s *session) printVerdict(c *overview.Cluster) {
 	if c.Healthy {
 		fmt.Fprintln(s.out, "No problems.")
 	}

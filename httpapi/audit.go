@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,14 +9,13 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"strings"
+	"strconv"
 	"time"
 
 	"pando/auth"
 	"pando/internal/guard/access"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
-	"pando/internal/host/duration"
 	"pando/store"
 )
 
@@ -63,13 +63,52 @@ func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *stor
 	h.Audit.Refused(record, client)
 }
 
-// serveTop lists the busiest clients of all members.
+// serveTop lists the busiest clients of all members, or else the members' recent warnings.
 func (h *handler) serveTop(w http.ResponseWriter, r *http.Request) error {
+	if r.URL.Query().Has("recent") {
+		return h.serveWarnings(w, r)
+	}
 	loads, gaps := h.Cluster.Top(r.Context())
 	w.Header()["Content-Type"] = typeJSON
 	text := audit.AppendJSON([]byte(`{"clients":`), loads)
 	_, _ = w.Write(append(appendGaps(text, gaps), "}\n"...)) // a client that has gone needs nothing
 	return nil
+}
+
+func (h *handler) serveWarnings(w http.ResponseWriter, r *http.Request) error {
+	since, member, err := warningsQuery(r.URL.Query())
+	if err != nil {
+		return &Failure{Status: http.StatusBadRequest, Cause: err.Error()}
+	}
+	writeJSON(w, http.StatusOK, h.Cluster.Warnings(r.Context(), since, member))
+	return nil
+}
+
+// earlyWarnings is the precheck that serves the warnings of a member that waits for its first leader.
+// The check of rights would wait for that leader too.
+func (h *handler) earlyWarnings(w http.ResponseWriter, r *http.Request) bool {
+	since, member, err := warningsQuery(r.URL.Query())
+	if err != nil {
+		return true
+	}
+	list, early := h.Cluster.EarlyWarnings(since, member)
+	if early {
+		writeJSON(w, http.StatusOK, list)
+	}
+	return !early
+}
+
+// warningsQuery reads the parameters of the recent warnings. member is 0 if all members are wanted.
+func warningsQuery(values url.Values) (since string, member uint64, err error) {
+	since = values.Get("recent")
+	if _, err := audit.ParseSince(since, time.Time{}); err != nil {
+		return "", 0, fmt.Errorf("recent %w", err)
+	}
+	member, err = strconv.ParseUint(cmp.Or(values.Get("member"), "0"), 16, 64)
+	if err != nil {
+		return "", 0, errors.New("member has to be a member's ID")
+	}
+	return since, member, nil
 }
 
 func appendGaps(text []byte, gaps []audit.Gap) []byte {
@@ -126,10 +165,8 @@ func historyQuery(raw string, now time.Time) (q audit.Query, last int, err error
 		return q, 0, errors.New("last has to be a number from 1 to 1000")
 	}
 	if text := values.Get("since"); text != "" {
-		if ago, notDuration := duration.Parse(text, duration.NoUnit); notDuration == nil {
-			q.Since = now.Add(-ago.Abs())
-		} else if q.Since, err = time.Parse(time.RFC3339, strings.ReplaceAll(text, " ", "+")); err != nil {
-			return q, 0, errors.New("since has to be a duration such as 90m, or a time such as 2026-01-31T15:04:05Z")
+		if q.Since, err = audit.ParseSince(text, now); err != nil {
+			return q, 0, fmt.Errorf("since %w", err)
 		}
 	}
 	return q, last, nil

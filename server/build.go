@@ -26,6 +26,7 @@ import (
 	"pando/internal/cluster/sites"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/cluster/start/founding"
 	"pando/internal/cluster/start/rollcall"
 	"pando/internal/cluster/status"
 	"pando/internal/guard/access"
@@ -40,6 +41,7 @@ import (
 	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/host/memory"
+	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/member/changes"
 	"pando/internal/member/clock"
@@ -127,6 +129,7 @@ func (p *parts) prepare() error {
 	p.lastWords("stopped: everything that was acknowledged is on disk")
 	p.startTracing()
 	p.onClose(p.ports.Close) // handlers may wait for the log, so this comes after its end
+	p.onClose(func() { p.options.warnings.StopSaving(context.Cause(p.failed)) })
 	records, err := audit.New(audit.Options{
 		FS: host.FS(), Dir: datadir.InMember(cfg.DataDir, datadir.Audit), Size: cfg.Audit.Size,
 		Stream: cfg.Audit.Log, Member: cfg.Name, Now: host.Now, Logger: p.log,
@@ -318,6 +321,8 @@ func (p *parts) buildFeatures() {
 
 	m.Audit.Start(m.MemberID())
 	p.history = audit.NewCluster(m, p.guard, p.peers, m.Audit, p.clients)
+	p.history.Own = audit.WarningSource{List: p.options.warnings, Name: cfg.Name, Forming: p.forming}
+	p.options.warnings.StartSaving(p.begin.FS(), datadir.InMember(cfg.DataDir, datadir.Warnings), p.log)
 
 	p.buildV3()
 	p.run(func(ctx context.Context) { housekeeping.TendShares(ctx, m) })
@@ -357,6 +362,12 @@ func (p *parts) buildFeatures() {
 		Ports: p.ports, Files: scrubber.Findings, Budget: p.budget, Users: p.auth, EarlierCluster: p.lookout.EarlierCluster,
 	})
 	p.run(sites.NewAvoider(m, p.status).Run)
+}
+
+// forming reports whether the member has no data, and still waits for its first leader.
+func (p *parts) forming() bool {
+	m := p.member
+	return wait.Closed(m.Replayed()) && m.Leader() == 0 && !founding.HadLeader(m.View())
 }
 
 // buildRepairs lets other members be repaired and, with --repair, this one.

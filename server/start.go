@@ -12,6 +12,7 @@ import (
 	"pando/config"
 	"pando/discovery"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/history/recent"
 	"pando/internal/host"
 	"pando/internal/ports"
 )
@@ -34,6 +35,8 @@ type Options struct {
 	Settled func(clientURLs []string, first bool)
 	// Network is for Pando's own tests. nil: the machine's.
 	Network host.Network
+
+	warnings *recent.List // which Logger fills; set by Start
 }
 
 // Process is what runs until it is told to stop: a member or a proxy.
@@ -47,7 +50,7 @@ type Process interface {
 // Start starts what the data directory belongs to or, if it is empty, what the flags ask for.
 // What could not be started has let go of everything.
 func Start(cfg *config.Config, o Options) (Process, error) {
-	o.Logger = cmp.Or(o.Logger, zap.NewNop())
+	o.Logger, o.warnings = recent.Attach(cmp.Or(o.Logger, zap.NewNop()))
 	if o.Opening == nil {
 		o.Opening = func() {}
 	}

@@ -28,9 +28,9 @@ const (
 	// for entries that the asker has applied.
 	patience = 4 * time.Second
 	catchUp  = time.Second
-	// maxLoads bounds the clients that Top lists, and loadBytes the list that one member sends.
+	// maxLoads bounds the clients that Top lists, and listBytes a list that one member sends.
 	maxLoads  = 1000
-	loadBytes = 60 << 10
+	listBytes = 60 << 10
 )
 
 // Member is the member that a Cluster works for. Any goroutine may call its methods.
@@ -47,6 +47,9 @@ type Guard interface {
 // Cluster answers queries with what all members know. Any goroutine may call its methods. Its caller
 // decides who may ask, and how many at a time.
 type Cluster struct {
+	// Own is set before the ports are served. Without it, this member gives no warnings.
+	Own WarningSource
+
 	member  Member
 	guard   Guard
 	peers   peer.Network
@@ -70,8 +73,8 @@ type Gap struct {
 	Message string `json:"message"`
 }
 
-// question asks for a page if it has a filter, for loads if Top is set, and otherwise whether the
-// ticket is the receiver's.
+// question asks for a page if it has a filter, for loads or warnings if Top is set, and otherwise
+// whether the ticket is the receiver's.
 type question struct {
 	From   uint64   `json:"from"`
 	Ticket string   `json:"ticket"`
@@ -79,6 +82,8 @@ type question struct {
 	Filter *filter  `json:"filter,omitempty"`
 	After  Position `json:"after"`
 	UpTo   Position `json:"upTo"`
+
+	Warnings *warningsQuery `json:"warnings,omitempty"`
 }
 
 // answer has the field that its question asks for.
@@ -86,6 +91,7 @@ type answer struct {
 	Passwords bool           `json:"passwords,omitempty"`
 	Loads     []traffic.Load `json:"loads,omitempty"`
 	Page      *page          `json:"page,omitempty"` // nil if the member keeps no history
+	Warnings  *warningsPage  `json:"warnings,omitempty"`
 }
 
 // begin returns the question of a new query, whose ticket is good until end is called.
@@ -125,14 +131,11 @@ func (c *Cluster) answerPeer(ctx context.Context, q question) (answer, error) {
 // answer is this member's own.
 func (c *Cluster) answer(ctx context.Context, q question) (a answer) {
 	switch {
+	case q.Warnings != nil && c.Own.List != nil:
+		a.Warnings = c.Own.page(*q.Warnings)
 	case q.Top:
-		size := 0
-		for _, load := range c.clients.Loads() {
-			if size += len(AppendJSON(nil, load)) + 1; size > loadBytes {
-				break
-			}
-			a.Loads = append(a.Loads, load)
-		}
+		loads := c.clients.Loads()
+		a.Loads = loads[:fitting(loads)]
 	case c.log != nil && c.log.o.Size > 0:
 		if q.After == endOf(0) { // only the first page waits
 			c.await(ctx, q.UpTo.Entry)
@@ -140,6 +143,18 @@ func (c *Cluster) answer(ctx context.Context, q question) (a answer) {
 		a.Page = new(c.log.page(*q.Filter, q.After, q.UpTo))
 	}
 	return a
+}
+
+// fitting returns how many of the first items fit into one response to a peer.
+func fitting[T any](items []T) int {
+	size := 0
+	for i, item := range items {
+		size += len(AppendJSON(nil, item)) + 1
+		if size > listBytes {
+			return i
+		}
+	}
+	return len(items)
 }
 
 // applied is the last entry whose records are complete. A shared write is published a moment earlier.
@@ -159,16 +174,22 @@ func (c *Cluster) await(ctx context.Context, entry uint64) {
 	}
 }
 
+// These errors complete a sentence that begins with a member's name.
+var (
+	ErrNoRecords = errors.New("keeps no records (it runs etcd or an earlier Pando)")
+	ErrSilent    = errors.New("did not answer")
+)
+
 // ask asks another member. The error completes a sentence that begins with the member's name.
 func (c *Cluster) ask(ctx context.Context, member uint64, q question) (a answer, err error) {
 	a, err = route.Call(ctx, c.peers, member, patience, q)
 	switch status := peer.StatusOf(err); {
 	case status == http.StatusNotFound:
-		return a, errors.New("keeps no records (it runs etcd or an earlier Pando)")
+		return a, ErrNoRecords
 	case status != 0:
 		return a, fmt.Errorf("did not answer (status %d)", status)
 	case err != nil:
-		return answer{}, errors.New("did not answer")
+		return answer{}, ErrSilent
 	}
 	return a, nil
 }

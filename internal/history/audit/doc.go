@@ -38,4 +38,5 @@
 //	page.go     one member's answer to a query
 //	cluster.go  how members ask each other
 //	history.go  merging their pages, and finding gaps
+//	warnings.go collecting the members' recent warnings for `pando status`
 package audit

@@ -5,6 +5,7 @@
 //	    wal/                 the log, unless --wal-dir puts it elsewhere
 //	    snap/                snapshots, and the v3 database db
 //	    past/, audit/        what undo and history read
+//	    warnings             the recent warnings that status shows, and whether the member runs
 //	    wal-dir              where the log is, if it is elsewhere
 //	    founding             the mark of the cluster's founding, and whether the directory is blank
 //	    unreplicated         since when the only voter has not reached a replica
@@ -61,6 +62,7 @@ const (
 	Lockout      = ".touch" // also in Snap; it keeps etcd from starting
 	Past         = "past"
 	Audit        = "audit"
+	Warnings     = "warnings"
 	WALNote      = "wal-dir"
 	DataNote     = "data-dir.json" // beside a log that is elsewhere
 	Founding     = "founding"

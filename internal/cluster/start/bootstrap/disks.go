@@ -49,6 +49,9 @@ func (s *Start) CheckMounts() error {
 	return nil
 }
 
+// FS returns the file system for state files, which refuses changes once a disk has come or gone.
+func (s *Start) FS() fsys.FS { return s.disk }
+
 // sameDisks changes no file once the mounts have changed. So the state files of a
 // member beneath a mount point never overwrite those on the disk that hides it.
 type sameDisks struct {
