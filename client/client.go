@@ -18,6 +18,7 @@ import (
 	"pando/internal/endpoint"
 	"pando/internal/endpoint/doubt"
 	"pando/internal/endpoint/identity"
+	"pando/internal/endpoint/verdict"
 )
 
 // DefaultEndpoints are where a server listens unless it is told otherwise.
@@ -41,7 +42,8 @@ type Config struct {
 	// TLS is for https endpoints. nil: the authorities of the system, no certificate.
 	TLS *tls.Config
 	// Timeout is how long an endpoint may take, from the connection to the first byte of its answer,
-	// before another one is tried. 0: DefaultTimeout. A watch may be silent for as long as it likes.
+	// before another one is tried. 0: DefaultTimeout. A watch, and a response that has begun, may be
+	// silent for 30 seconds longer.
 	Timeout time.Duration
 	// Trace, if any, is told of each request before it is sent, with its body.
 	Trace func(method, url, body string)
@@ -51,6 +53,8 @@ type Config struct {
 type Client struct {
 	cfg  Config
 	http *http.Client
+	// served has a key for each route, such as "keys", at which a member has responded.
+	served *sync.Map
 
 	mu        sync.Mutex
 	endpoints []string // the one that answered last comes first
@@ -90,7 +94,7 @@ func New(cfg Config) (*Client, error) {
 	if cfg.Timeout <= 0 {
 		cfg.Timeout = DefaultTimeout
 	}
-	c := &Client{cfg: cfg}
+	c := &Client{cfg: cfg, served: new(sync.Map)}
 	if err := c.SetEndpoints(cfg.Endpoints); err != nil {
 		return nil, err
 	}
@@ -209,6 +213,7 @@ type reply struct {
 	login    *url.Userinfo
 	cancel   context.CancelCauseFunc
 	wrote    bool // the request was a write
+	verdict  verdict.Verdict
 }
 
 func (r *reply) Read(p []byte) (int, error) { return r.Body.Read(p) }
@@ -229,10 +234,9 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		r.recent = r.recent && i < len(endpoints)-1
 		resp, sent, err := c.try(ctx, endpoint, r)
-		if err == nil && !c.elsewhere(r, resp) {
-			if resp.StatusCode == http.StatusInternalServerError { // as for a write that has timed out
+		if err == nil && !r.goesElsewhere(resp, i == len(endpoints)-1) {
+			if resp.verdict == verdict.Unknown {
 				c.failed(endpoint.url)
 			} else {
 				c.answered(endpoint.url)
@@ -256,16 +260,27 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 	return nil, &UnavailableError{Failures: failures}
 }
 
-// elsewhere reports whether another endpoint should be asked: 503 means that nothing has happened, and a
-// read can be repeated after any failure of the server.
-func (c *Client) elsewhere(r request, resp *reply) bool {
-	ofKeys := r.path == txnPath || strings.HasPrefix(r.path, rawPath)
-	if ofKeys && resp.Header.Get("X-Etcd-Index") != "" {
-		r.recent = false // the route is there, and a key is not
+// goesElsewhere reports whether a response counts as a failure of its endpoint, after which the next
+// endpoint is tried. The last endpoint's status below 500 reaches the caller as a plain *Error.
+func (r *request) goesElsewhere(resp *reply, last bool) bool {
+	if r.final || (last && resp.StatusCode < http.StatusInternalServerError) {
+		return false
 	}
-	return !r.final && (resp.StatusCode == http.StatusServiceUnavailable ||
-		r.recent && resp.StatusCode == http.StatusNotFound ||
-		r.safe() && resp.StatusCode >= http.StatusInternalServerError)
+	lacksRoute := resp.verdict == verdict.Refused && resp.StatusCode == http.StatusNotFound &&
+		resp.Header.Get("X-Etcd-Index") == ""
+	return resp.verdict.Repeatable(r.safe()) || (r.recent && lacksRoute)
+}
+
+// judge says what a response proves, and remembers the routes that members serve.
+func (c *Client) judge(r request, resp *http.Response) verdict.Verdict {
+	route, _, _ := strings.Cut(strings.TrimPrefix(r.path, "/v2/"), "/")
+	seen := verdict.Peek(resp)
+	seen.Read = r.safe()
+	_, seen.Served = c.served.Load(route)
+	if !seen.Served && !r.recent && seen.FromMember() {
+		c.served.Store(route, true)
+	}
+	return verdict.Of(seen)
 }
 
 // errNoAnswer is why an attempt is given up that takes longer than Config.Timeout.
@@ -309,11 +324,15 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 	resp, err := c.http.Do(req)
 	if err != nil {
 		if context.Cause(ctx) == errNoAnswer {
+			c.http.CloseIdleConnections() // behind a balancer, they may lead to the same hung member
 			err = fmt.Errorf("%s: %w (%s)", withoutPassword(to.url), errNoAnswer, max(c.cfg.Timeout, r.patience))
 		}
 		cancel(nil)
 		to.spare.Failed()
 		return nil, written.Load(), err
 	}
-	return &reply{resp, to.url, to.login, cancel, !r.safe()}, true, nil
+	if !r.watch || !succeeded(resp.StatusCode) {
+		resp.Body = impatientBody{resp.Body, max(c.maxSilence(), r.patience), cancel}
+	}
+	return &reply{resp, to.url, to.login, cancel, !r.safe(), c.judge(r, resp)}, true, nil
 }

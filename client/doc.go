@@ -7,9 +7,10 @@
 // # Endpoints
 //
 // A request goes to the endpoint that answered last. Another one is tried if that cannot be reached, or
-// says that it has not carried the request out. A read is also tried elsewhere after any other failure of
-// the connection or the server. A write whose outcome is unknown is not: it fails with ErrUnknownOutcome,
-// and the caller decides. The next request then goes to another endpoint.
+// if a member says that it has not carried the request out. A read is also tried elsewhere after any other
+// failure of the connection, a gateway or the server. A write whose outcome is unknown is not: it fails with
+// ErrUnknownOutcome, and the caller decides. That includes a gateway's own 404, 408, 429 or 5xx. The next
+// request then goes to another endpoint.
 // Where no endpoint gave an answer, the error is an *UnavailableError.
 //
 // Sync adds the other members as endpoints. Each is asked which cluster it is in before it gets a request.
@@ -18,6 +19,7 @@
 //
 // What the server refuses is an *Error with its code, such as 100 for a key that does not exist;
 // IsCode asks for one. Errors about members, users and roles have no code, only a status.
+// IsRefusal says whether a retry would be in vain.
 //
 // # Transactions
 //

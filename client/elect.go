@@ -15,15 +15,15 @@ func (c *Client) Elect(ctx context.Context, key, value string, ttl time.Duration
 	k := lockKey{name: key, value: value, ttl: lockTTL(ttl)}
 	for {
 		l, err := c.lead(ctx, k)
-		switch {
-		case err == nil:
+		if err == nil {
 			return l, nil
-		case IsCode(err, CodeNodeExists):
-			err = c.awaitVacancy(ctx, key)
-		default:
-			err = pauseAfter(ctx, err)
 		}
-		if err != nil {
+		if !IsCode(err, CodeNodeExists) {
+			if err := pauseAfter(ctx, err); err != nil {
+				return nil, err
+			}
+		}
+		if err := c.awaitVacancy(ctx, key, k.ttl); err != nil {
 			return nil, err
 		}
 	}
@@ -43,7 +43,7 @@ func (c *Client) lead(ctx context.Context, k lockKey) (*Lock, error) {
 }
 
 // awaitVacancy waits until the key is gone. It may return early.
-func (c *Client) awaitVacancy(ctx context.Context, key string) error {
+func (c *Client) awaitVacancy(ctx context.Context, key string, ttl time.Duration) error {
 	r, err := c.Get(ctx, key, GetOptions{Quorum: true})
 	if IsCode(err, CodeKeyNotFound) {
 		return nil
@@ -51,5 +51,5 @@ func (c *Client) awaitVacancy(ctx context.Context, key string) error {
 	if err != nil {
 		return pauseAfter(ctx, err)
 	}
-	return c.awaitRemoval(ctx, key, WatchOptions{After: r.Index})
+	return c.awaitRemoval(ctx, key, ttl, WatchOptions{After: r.Index})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pando/internal/endpoint/doubt"
+	"pando/internal/endpoint/verdict"
 )
 
 // The codes of the errors that programs react to.
@@ -24,11 +25,11 @@ const (
 )
 
 // ErrUnknownOutcome is part of the error of a write that was sent and not answered: it may have been
-// carried out, or may still be. The outcome is also unknown after an error of the write's context, and
-// after an *Error with a status of 500 or more, except 503.
+// carried out, or may still be. An *Error matches it too, unless the response proves that nothing was
+// written. The outcome is also unknown after an error of the write's context.
 var ErrUnknownOutcome = doubt.Err
 
-// Error is an answer of the server that refuses a request.
+// Error is a response other than success, from a member or from a gateway in front of the member.
 type Error struct {
 	Code    int    `json:"errorCode"` // 0 for members, users and roles
 	Message string `json:"message"`
@@ -37,6 +38,22 @@ type Error struct {
 	Status  int    `json:"-"` // of HTTP
 	// Key is the key that a request lacked the permission for, if that is known.
 	Key string `json:"-"`
+
+	unproven bool // the verdict is unknown, whatever the status suggests
+	inDoubt  bool // besides, the request was a write
+}
+
+// Is matches ErrUnknownOutcome if the request was a write that may have been carried out.
+func (e *Error) Is(target error) bool { return e.inDoubt && target == ErrUnknownOutcome }
+
+// IsRefusal reports whether a request has changed nothing, and would be refused again. Examples are a
+// failed comparison, a wrong password and a wrong URL. An outage or a rate limit is no refusal.
+func IsRefusal(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || e.unproven || errors.As(err, new(*UnavailableError)) {
+		return false
+	}
+	return verdict.Of(verdict.Response{Status: e.Status, Read: true}) == verdict.Refused
 }
 
 // Error has the form that etcd's own client gives it.
@@ -52,6 +69,9 @@ func IsCode(err error, code int) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Code == code
 }
+
+// isMissing reports whether a member has said that a key does not exist, or that a directory above it is a key.
+func isMissing(err error) bool { return IsCode(err, CodeKeyNotFound) || IsCode(err, CodeNotDir) }
 
 // UnavailableError says why each of the endpoints gave no answer.
 type UnavailableError struct{ Failures []error }
@@ -72,7 +92,7 @@ func (e *UnavailableError) Unwrap() []error { return e.Failures }
 // readError makes an error of an answer that refuses, and closes it.
 func readError(r *reply) error {
 	err := readRefusal(r)
-	if r.StatusCode >= http.StatusInternalServerError && r.StatusCode != http.StatusServiceUnavailable {
+	if r.verdict == verdict.Unknown {
 		return r.inDoubt(err)
 	}
 	return err
@@ -99,7 +119,8 @@ func readRefusal(r *reply) error {
 	if e.Message == "" {
 		e.Message = fmt.Sprintf("unexpected status code %d", r.StatusCode)
 	}
-	e.Status = r.StatusCode
+	e.Status, e.unproven = r.StatusCode, r.verdict == verdict.Unknown
+	e.inDoubt = e.unproven && r.wrote
 	if e.Code == CodeUnauthorized {
 		e.Key = keyInPath(r.Request.URL.Path)
 	}

@@ -7,7 +7,6 @@ import (
 	"hash/maphash"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -94,7 +93,7 @@ func (f *follower) retry(ctx context.Context, step func(context.Context) error) 
 		if f.lost.IsZero() {
 			f.lost = time.Now()
 		}
-		if permanent(err) || (f.o.GiveUp > 0 && time.Since(f.lost) > f.o.GiveUp) {
+		if IsRefusal(err) || (f.o.GiveUp > 0 && time.Since(f.lost) > f.o.GiveUp) {
 			return err
 		}
 		if f.o.Trouble != nil {
@@ -105,12 +104,6 @@ func (f *follower) retry(ctx context.Context, step func(context.Context) error) 
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// permanent reports whether the server has understood the request and refuses it.
-func permanent(err error) bool {
-	var refused *Error
-	return errors.As(err, &refused) && refused.Status < http.StatusInternalServerError
 }
 
 // begin learns which keys there are.
@@ -174,7 +167,7 @@ func (f *follower) checkIndex(ctx context.Context) error {
 	switch {
 	case err == nil:
 		index = r.Index
-	case errors.As(err, &refused) && refused.Code == CodeKeyNotFound:
+	case errors.As(err, &refused) && isMissing(err):
 		index = refused.Index
 	default:
 		return err
@@ -204,7 +197,7 @@ func stateOf(seed maphash.Seed, n *Node) state {
 // an empty listing.
 func (f *follower) read(ctx context.Context) (listing, uint64, error) {
 	r, err := f.client.Get(ctx, f.key, GetOptions{Recursive: f.o.Recursive, Quorum: true})
-	if refused, ok := errors.AsType[*Error](err); ok && refused.Code == CodeKeyNotFound {
+	if refused, ok := errors.AsType[*Error](err); ok && isMissing(err) {
 		return nil, refused.Index, nil
 	}
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -79,7 +78,7 @@ func (c *Client) newLock(k lockKey, creation *Response, sent time.Time) *Lock {
 	return l
 }
 
-// keep refreshes the key of a holder, a leader or a waiter, until a server refuses or kept ends.
+// keep refreshes the key of a holder, a leader or a waiter, until the key is lost or kept ends.
 func (l *Lock) keep() {
 	for wait.Sleep(l.kept, l.ttl/refreshesPerTTL-time.Since(l.key.Load().sent)) {
 		ctx, cancel := context.WithTimeout(l.kept, l.ttl)
@@ -88,8 +87,10 @@ func (l *Lock) keep() {
 		switch {
 		case err == nil:
 			l.key.Store(refreshed)
-		case isFinalRefusal(err):
+		case isLost(err):
 			l.endKept(ErrLockLost)
+		default: // the key lasts until its TTL ends, and the refusal may end sooner
+			wait.Sleep(l.kept, l.ttl/attemptsPerTTL)
 		}
 	}
 }
@@ -141,7 +142,7 @@ func (l *Lock) release() error {
 		return key.remove(ctx, c)
 	}
 	_, err := stagger(ctx, l.client, l.client.oneRound(), l.ttl/attemptsPerTTL, remove)
-	if err != nil && !IsCode(err, CodeKeyNotFound) && !IsCode(err, CodeTestFailed) {
+	if err != nil && !isLost(err) {
 		return err
 	}
 	key.removeQueue(ctx, l.client)
@@ -170,15 +171,24 @@ func lingering(ctx context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// awaitRemoval waits until a watched key is removed. It may return early.
-func (c *Client) awaitRemoval(ctx context.Context, key string, o WatchOptions) error {
+// awaitRemoval waits until a watched key is removed. It may return early, and returns after one TTL
+// at the latest, because the watch's connection may have fallen silent.
+func (c *Client) awaitRemoval(ctx context.Context, key string, ttl time.Duration, o WatchOptions) error {
+	watching, cancel := context.WithTimeout(ctx, ttl)
+	defer cancel()
 	// The lock may be free while the watch is at a hung member, so the watch probes its member early.
 	impatient := c.startingAt(0)
 	impatient.cfg.Timeout = min(c.cfg.Timeout, time.Second)
-	defer func() { c.answered(impatient.Endpoints()[0]) }()
 	w := impatient.Watch(key, o)
 	for {
-		event, err := w.Next(ctx)
+		event, err := w.Next(watching)
+		if watching.Err() != nil {
+			return context.Cause(ctx)
+		}
+		c.answered(impatient.Endpoints()[0])
+		if IsCode(err, CodeCleared) {
+			return pauseAfter(ctx, nil)
+		}
 		if err != nil {
 			return pauseAfter(ctx, err)
 		}
@@ -191,16 +201,14 @@ func (c *Client) awaitRemoval(ctx context.Context, key string, o WatchOptions) e
 
 // pauseAfter waits a moment after a failure that may pass. An error means that a retry is of no use.
 func pauseAfter(ctx context.Context, err error) error {
-	if isFinalRefusal(err) {
+	if IsRefusal(err) {
 		return err
 	}
 	wait.Sleep(ctx, lockRetryPause)
 	return context.Cause(ctx)
 }
 
-// isFinalRefusal reports whether a retry would be refused too. A reverse proxy may limit the rate of requests.
-func isFinalRefusal(err error) bool {
-	refused, ok := errors.AsType[*Error](err)
-	return ok && refused.Status < http.StatusInternalServerError &&
-		refused.Status != http.StatusTooManyRequests && refused.Code != CodeCleared
+// isLost reports whether a member has said that a lock's key is gone, or has been replaced.
+func isLost(err error) bool {
+	return isMissing(err) || IsCode(err, CodeTestFailed) || IsCode(err, CodeNotFile)
 }

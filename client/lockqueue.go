@@ -102,9 +102,9 @@ func (w waiter) awaitTurn(ctx context.Context, l *Lock) error {
 		case at < w.holders:
 			return nil
 		case w.holders == 1: // each client watches only the key in front, so that none is woken in vain
-			err = w.client.awaitRemoval(ctx, queue[at-1].Key, WatchOptions{After: r.Index})
+			err = w.client.awaitRemoval(ctx, queue[at-1].Key, w.ttl, WatchOptions{After: r.Index})
 		default:
-			err = w.client.awaitRemoval(ctx, w.dir, WatchOptions{After: r.Index, Recursive: true})
+			err = w.client.awaitRemoval(ctx, w.dir, w.ttl, WatchOptions{After: r.Index, Recursive: true})
 		}
 		if err != nil {
 			return err

@@ -113,7 +113,7 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 			return context.Cause(ctx)
 		case errors.Is(err, ErrNoPast):
 			unable = err
-		case err == nil, refused != nil && refused.Code != CodeCleared && refused.Status < http.StatusInternalServerError:
+		case err == nil, IsRefusal(err) && refused.Code != CodeCleared:
 			c.answered(endpoint.url)
 			return err
 		case refused == nil || refused.Code != CodeCleared:

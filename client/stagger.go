@@ -13,7 +13,10 @@ func (c *Client) startingAt(n int) *Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n %= len(c.endpoints)
-	return &Client{cfg: c.cfg, http: c.http, spares: c.spares, endpoints: slices.Concat(c.endpoints[n:], c.endpoints[:n])}
+	return &Client{
+		cfg: c.cfg, http: c.http, served: c.served, spares: c.spares,
+		endpoints: slices.Concat(c.endpoints[n:], c.endpoints[:n]),
+	}
 }
 
 // oneRound is enough attempts to try each endpoint, and to try a single endpoint twice.
@@ -59,7 +62,7 @@ func stagger[T any](ctx context.Context, c *Client, attempts int, delay time.Dur
 			due = time.After(delay)
 		case r := <-results:
 			ended++
-			if r.err == nil || isFinalRefusal(r.err) || ended == attempts {
+			if r.err == nil || IsRefusal(r.err) || ended == attempts {
 				c.answered(r.via.Endpoints()[0])
 				return r.value, r.err
 			}

@@ -79,8 +79,8 @@ func (c *Client) Txn(ctx context.Context, ops ...Op) ([]OpResult, error) {
 	if err == nil {
 		err = readError(resp)
 	}
-	if e, ok := errors.AsType[*Error](err); ok &&
-		(e.Code == 0 && e.Status == http.StatusNotFound || strings.HasPrefix(e.Cause, "etcdserver: not capable")) {
+	if e, ok := errors.AsType[*Error](err); ok && !e.inDoubt &&
+		((e.Code == 0 && e.Status == http.StatusNotFound) || strings.HasPrefix(e.Cause, "etcdserver: not capable")) {
 		return nil, fmt.Errorf("%w: %w", ErrNoTxn, e)
 	}
 	return nil, err

@@ -40,7 +40,7 @@ func (c *Client) Wait(ctx context.Context, key string, o WaitOptions) (*Response
 			// A member that is silent for longer than this hangs.
 			"waitTimeout": {strconv.FormatInt(seconds(bookmarkEvery), 10)},
 		},
-		patience: bookmarkEvery + c.cfg.Timeout,
+		patience: c.maxSilence(),
 	}
 	if o.Known != 0 {
 		r.knownTag = `"` + strconv.FormatUint(o.Known, 10) + `"`

@@ -32,7 +32,6 @@ type Watcher struct {
 	path      string
 	recursive bool
 	next      uint64 // the index that the next event has at least; 0: whatever comes next
-	bookmarks bool   // the server has sent one
 }
 
 // Watch makes a Watcher. The server hears of it with the first call of Next.
@@ -43,9 +42,6 @@ func (c *Client) Watch(key string, o WatchOptions) *Watcher {
 	}
 	return w
 }
-
-// errSilent ends a watch whose server has stopped to send bookmarks.
-var errSilent = errors.New("the server has fallen silent")
 
 // Next waits for the next event. No event is left out or told twice, also after a failure: the error is
 // CodeCleared if the history no longer has what comes next.
@@ -58,6 +54,9 @@ func (w *Watcher) Next(ctx context.Context) (*Response, error) {
 		if errors.Is(err, errHung) {
 			continue
 		}
+		if errors.Is(err, errSilent) && w.next == 0 { // a retry would not know which events it has missed
+			return nil, &UnavailableError{Failures: []error{err}}
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -65,7 +64,6 @@ func (w *Watcher) Next(ctx context.Context) (*Response, error) {
 			w.next = r.Node.ModifiedIndex + 1
 			return r, nil
 		}
-		w.bookmarks = true
 		w.next = max(w.next, r.Index+1)
 	}
 }
@@ -79,15 +77,10 @@ func lacksLeader(err error) bool {
 	})
 }
 
-// poll asks once. With needsLeader, a member that is cut off ends the watch and refuses the next.
-func (w *Watcher) poll(ctx context.Context, needsLeader bool) (*Response, error) {
+// request asks for the next event, or for a bookmark after so long.
+func (w *Watcher) request(bookmarkAfter time.Duration) request {
 	query := url.Values{
-		"wait": {"true"}, "waitTimeout": {strconv.FormatInt(seconds(bookmarkEvery), 10)}, "encoding": {exactValues},
-	}
-	if needsLeader {
-		query["heartbeat"] = query["waitTimeout"]
-	} else {
-		query.Set("waitTimeout", strconv.FormatInt(seconds(leaderlessPoll), 10))
+		"wait": {"true"}, "waitTimeout": {strconv.FormatInt(seconds(bookmarkAfter), 10)}, "encoding": {exactValues},
 	}
 	if w.recursive {
 		query.Set("recursive", "true")
@@ -95,18 +88,23 @@ func (w *Watcher) poll(ctx context.Context, needsLeader bool) (*Response, error)
 	if w.next > 0 {
 		query.Set("waitIndex", strconv.FormatUint(w.next, 10))
 	}
-	if w.bookmarks {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, bookmarkEvery+w.client.cfg.Timeout, errSilent)
-		defer cancel()
+	return request{method: http.MethodGet, path: w.path, query: query, watch: true}
+}
+
+// poll asks once. With needsLeader, a member that is cut off ends the watch and refuses the next.
+func (w *Watcher) poll(ctx context.Context, needsLeader bool) (*Response, error) {
+	ask := w.request(leaderlessPoll)
+	if needsLeader {
+		ask = w.request(bookmarkEvery)
+		ask.query["heartbeat"] = ask.query["waitTimeout"]
 	}
-	ctx, prober := w.client.startProber(ctx)
+	ctx, prober := startProber(ctx, *w)
 	defer prober.stop()
-	resp, err := w.client.do(ctx, request{method: http.MethodGet, path: w.path, query: query, watch: true})
+	resp, err := w.client.do(ctx, ask)
 	if err != nil {
 		return nil, err
 	}
-	prober.endpoint.Store(&resp.endpoint)
+	prober.taken.Store(resp)
 	r, err := w.read(resp)
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -119,12 +117,18 @@ func (w *Watcher) poll(ctx context.Context, needsLeader bool) (*Response, error)
 	return r, nil
 }
 
-// read waits for the body of an answer. The Index of a bookmark is how far the watch has come.
-func (w *Watcher) read(resp *reply) (*Response, error) {
+// begin returns the index at which a poll has begun. A watch "from now on" resumes there after a failure.
+func (w *Watcher) begin(resp *reply) uint64 {
 	began, err := strconv.ParseUint(resp.Header.Get("X-Etcd-Index"), 10, 64)
 	if err == nil && w.next == 0 && succeeded(resp.StatusCode) {
-		w.next = began + 1 // in case the connection is cut
+		w.next = began + 1
 	}
+	return began
+}
+
+// read waits for the body of an answer. The Index of a bookmark is how far the watch has come.
+func (w *Watcher) read(resp *reply) (*Response, error) {
+	began := w.begin(resp)
 	var line struct {
 		Response
 		Reached uint64 `json:"index"`

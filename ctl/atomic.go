@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 
 	"pando/client"
@@ -15,8 +14,7 @@ const atomicHelp = "Write one transaction: all changes at once, or none."
 
 // noteUnchanged says so if the error of a transaction means that it has not happened.
 func (s *session) noteUnchanged(err error) error {
-	refused, ok := errors.AsType[*client.Error](err)
-	if ok && refused.Status < http.StatusInternalServerError || errors.Is(err, client.ErrNoTxn) {
+	if client.IsRefusal(err) || errors.Is(err, client.ErrNoTxn) {
 		s.warn("nothing was changed")
 	}
 	return err

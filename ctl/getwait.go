@@ -67,8 +67,10 @@ func (w *keyWaiter) attempt(ctx context.Context) (*client.Response, error) {
 		return nil, readErr
 	}
 	r, err := w.client.Wait(ctx, w.key, client.WaitOptions{Quorum: w.options.Quorum})
+	response, _ := errors.AsType[*client.Error](err)
+	fromGateway := response != nil && response.Code == 0
 	switch {
-	case errors.Is(err, client.ErrNoWait), w.missing && v3conn.Unavailable(err):
+	case errors.Is(err, client.ErrNoWait), fromGateway, w.missing && v3conn.Unavailable(err):
 		return nil, readErr // if the failure lasts, the next read reports it
 	case client.IsCode(err, client.CodeNotFile), err == nil && w.output != "simple":
 		return w.client.Get(ctx, w.key, w.options) // for the whole node
@@ -76,16 +78,22 @@ func (w *keyWaiter) attempt(ctx context.Context) (*client.Response, error) {
 	return r, err
 }
 
+// mayPass reports whether a failure is an outage, and not a mistake in the command line.
+func mayPass(failed error) bool {
+	if none, ok := errors.AsType[*client.UnavailableError](failed); ok {
+		return slices.ContainsFunc(none.Failures, func(err error) bool { return !wantsCertificate(err) })
+	}
+	return errors.As(failed, new(*client.Error)) && !client.IsRefusal(failed)
+}
+
 // prepareRetry returns an error if waiting cannot cure a failure.
 func (w *keyWaiter) prepareRetry(ctx context.Context, failed error) (err error) {
-	none, unavailable := errors.AsType[*client.UnavailableError](failed)
-	mayPass := func(err error) bool { return !wantsCertificate(err) }
 	switch {
 	case client.IsCode(failed, client.CodeKeyNotFound):
 	case w.localMemberHasStarted():
 		w.synced = false
 		w.client, err = w.newClient()
-	case !unavailable || !slices.ContainsFunc(none.Failures, mayPass):
+	case !mayPass(failed):
 		return failed
 	case w.describe(failed) != w.told:
 		w.told = w.describe(failed)

@@ -1,13 +1,14 @@
 package proxy
 
 import (
-	"bufio"
 	"bytes"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
+
+	"pando/internal/endpoint/verdict"
 )
 
 // ailments are the texts by which the v3 API says that the member is at fault, and not the request.
@@ -17,51 +18,32 @@ var ailments = []string{
 	"etcdserver: this member is ", "writes are refused", "database space exceeded",
 }
 
-// ailmentWithin is how many bytes of a response are searched for those texts.
-const ailmentWithin = 512
-
 func namesAilment(message string) bool {
 	return slices.ContainsFunc(ailments, func(text string) bool { return strings.Contains(message, text) })
 }
-
-// ownRefusals are the beginnings of the bodies with which a member refuses a v2 request.
-var ownRefusals = []string{`{"errorCode":300,`, `{"message":"etcdserver: `}
 
 func isUnavailableV2(r *http.Request, resp *http.Response) bool {
 	return resp.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(r.URL.Path, "/v2/")
 }
 
 // isRefusal reports whether a response guarantees that the request has changed nothing, and may succeed at
-// another member. For a write, only the member's own refusal guarantees that: a gateway in front of
-// the member also says 503 when it has lost the response.
+// another member.
 func isRefusal(r *http.Request, resp *http.Response) bool {
-	if !isUnavailableV2(r, resp) {
-		return false
-	}
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		return true
-	}
-	head := peek(resp)
-	return slices.ContainsFunc(ownRefusals, func(text string) bool { return strings.HasPrefix(head, text) })
+	read := r.Method == http.MethodGet || r.Method == http.MethodHead
+	return isUnavailableV2(r, resp) && verdict.Of(verdict.Peek(resp)).Repeatable(read)
 }
 
 // showsAilment reports whether later requests should go to another member.
 func showsAilment(r *http.Request, resp *http.Response) bool {
+	if strings.HasPrefix(r.URL.Path, "/v2/") {
+		seen := verdict.Peek(resp)
+		seen.Served = strings.HasPrefix(r.URL.Path, "/v2/keys/") // every member has this route
+		return verdict.Of(seen).Repeatable(true)
+	}
 	if resp.StatusCode != http.StatusServiceUnavailable && resp.StatusCode != http.StatusTooManyRequests {
 		return resp.StatusCode == http.StatusInternalServerError
 	}
-	return isUnavailableV2(r, resp) || namesAilment(peek(resp))
-}
-
-// peek returns the beginning of a body, which can still be read whole.
-func peek(resp *http.Response) string {
-	body := bufio.NewReaderSize(resp.Body, ailmentWithin)
-	resp.Body = struct {
-		io.Reader
-		io.Closer
-	}{body, resp.Body}
-	head, _ := body.Peek(ailmentWithin) // the body may be shorter
-	return string(head)
+	return namesAilment(verdict.Peek(resp).Body)
 }
 
 // keepBody reads a small body of the v2 API into memory, so that the request can be sent again after

@@ -30,7 +30,8 @@ func NewTransport(o Options) *Transport {
 	dialer := net.Dialer{Timeout: o.Timeout, KeepAlive: 15 * time.Second}
 	over := func(dial urls.Dial, c *tls.Config) *http.Transport {
 		return &http.Transport{
-			DialContext: dial, TLSClientConfig: c, TLSHandshakeTimeout: o.Timeout,
+			DialContext: dial, DialTLSContext: secured(dial, c, o.Timeout),
+			TLSClientConfig: c, TLSHandshakeTimeout: o.Timeout, // for a tunnel through HTTPS_PROXY
 			MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute,
 		}
 	}

@@ -19,7 +19,7 @@ var mayImport = map[string][]string{
 	"eventhistory": {},
 	"store":        {"eventhistory", "jsonstring", "tree", "ttl"},
 	"client": {
-		"internal/endpoint", "internal/endpoint/doubt", "internal/endpoint/identity",
+		"internal/endpoint", "internal/endpoint/doubt", "internal/endpoint/identity", "internal/endpoint/verdict",
 		"internal/host/decoding", "internal/host/wait", "urls",
 	},
 }

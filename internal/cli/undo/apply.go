@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -35,7 +34,7 @@ func tally(report Report) func(Change, error) error {
 		case keyspace.Overtaken(err):
 			err = ErrChanged
 		case err == nil, err == ErrChanged, err == errSwap:
-		case refused(err) && refusals < maxRefusals:
+		case client.IsRefusal(err) && refusals < maxRefusals:
 			refusals++
 		default:
 			return fmt.Errorf("%s: %w", keyspace.Printable(c.Node().Key), err)
@@ -43,12 +42,6 @@ func tally(report Report) func(Change, error) error {
 		report(c, err)
 		return nil
 	}
-}
-
-// refused reports whether the cluster has answered that it will not make a change.
-func refused(err error) bool {
-	answer, ok := errors.AsType[*client.Error](err)
-	return ok && answer.Status < http.StatusInternalServerError
 }
 
 // errKept is why a removal is not made.
@@ -62,7 +55,7 @@ var errSwap = errors.New("it stays as it is, because a key and a directory could
 func (p *Plan) Apply(ctx context.Context, space keyspace.Space, report Report) error {
 	missing := false
 	done := tally(func(c Change, why error) {
-		missing = missing || c.Now == nil && refused(why)
+		missing = missing || c.Now == nil && client.IsRefusal(why)
 		report(c, why)
 	})
 	rest, err := p.applySwaps(ctx, space, done)
@@ -117,7 +110,7 @@ func (p *Plan) applySwaps(ctx context.Context, space keyspace.Space, done func(C
 	for _, swap := range swaps {
 		err := swap.Apply(ctx, space)
 		for i, w := range slices.Concat(swap.Creations, swap.Removals) {
-			if i > 0 && refused(err) && !keyspace.Overtaken(err) { // it counts as one refusal
+			if i > 0 && client.IsRefusal(err) && !keyspace.Overtaken(err) { // it counts as one refusal
 				err = errSwap
 			}
 			if err := done(open[w.Node], err); err != nil {
@@ -214,7 +207,7 @@ func applyPatiently(ctx context.Context, c *client.Client, ch Change) error {
 		if keyspace.Overtaken(err) {
 			err = checkDone(ctx, c, ch)
 		}
-		if err == nil || err == ErrChanged || refused(err) || attempt == attempts {
+		if err == nil || err == ErrChanged || client.IsRefusal(err) || attempt == attempts {
 			return err
 		}
 		if !wait.Sleep(ctx, pause) {

@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -37,7 +38,8 @@ const (
 
 // Conn implements grpc.ClientConnInterface. Any goroutine may use it.
 type Conn struct {
-	cfg client.Config
+	cfg    client.Config
+	served atomic.Bool // shared by the links
 
 	mu        sync.Mutex
 	endpoints []*link // replaced, never changed in place
@@ -59,7 +61,7 @@ func (c *Conn) add(cfg client.Config, url string, spare *identity.Spare) error {
 	if err != nil {
 		return err
 	}
-	e.spare = spare
+	e.spare, e.served = spare, &c.served
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endpoints = append(slices.Clip(c.endpoints), e)
@@ -96,7 +98,7 @@ func (c *Conn) Close() (err error) {
 // keeps the rules of client.Client.Sync.
 func (c *Conn) Sync(ctx context.Context) error {
 	members, err := pb.NewClusterClient(c).MemberList(ctx, &pb.MemberListRequest{})
-	if Refused(err) && !errors.Is(err, rpctypes.ErrAuthFailed) {
+	if client.IsRefusal(err) && !errors.Is(err, rpctypes.ErrAuthFailed) {
 		return nil // the command itself may still be allowed
 	}
 	if err != nil {

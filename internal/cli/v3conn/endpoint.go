@@ -3,6 +3,7 @@ package v3conn
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math"
@@ -27,6 +28,7 @@ import (
 	"pando/client"
 	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
+	"pando/internal/endpoint/verdict"
 	"pando/urls"
 )
 
@@ -36,12 +38,13 @@ const pingEvery = 10 * time.Second
 
 // link is the connection to one member.
 type link struct {
-	url   string // without a name and password
-	cfg   client.Config
-	spare *identity.Spare // nil if the user has named the endpoint
-	conn  *grpc.ClientConn
-	token atomic.Pointer[string]    // nil: not logged in; "": the cluster asks for no passwords
-	led   atomic.Pointer[time.Time] // when checkLeader last succeeded
+	url    string // without a name and password
+	cfg    client.Config
+	spare  *identity.Spare // nil if the user has named the endpoint
+	conn   *grpc.ClientConn
+	token  atomic.Pointer[string]    // nil: not logged in; "": the cluster asks for no passwords
+	led    atomic.Pointer[time.Time] // when checkLeader last succeeded
+	served *atomic.Bool              // a call has succeeded at any of the endpoints
 	// gateway, if any, carries the calls in the place of conn.
 	gateway *endpoint.Transport
 }
@@ -58,7 +61,7 @@ func newLink(cfg client.Config, address string) (*link, error) {
 	u.User = nil
 	transport, port := insecure.NewCredentials(), "80"
 	if u.Scheme == "https" || u.Scheme == "unixs" {
-		transport, port = credentials.NewTLS(cfg.TLS), "443"
+		transport, port = currentTLS{credentials.NewTLS(cfg.TLS), cfg.TLS}, "443"
 	}
 	options := []grpc.DialOption{
 		grpc.WithTransportCredentials(transport),
@@ -85,7 +88,17 @@ func newLink(cfg client.Config, address string) (*link, error) {
 		}))
 	}
 	conn, err := grpc.NewClient("passthrough:///"+target, options...)
-	return &link{url: u.String(), cfg: cfg, conn: conn}, err
+	return &link{url: u.String(), cfg: cfg, conn: conn, served: new(atomic.Bool)}, err
+}
+
+// currentTLS makes each handshake with the CAs that are trusted at that moment.
+type currentTLS struct {
+	credentials.TransportCredentials
+	cfg *tls.Config
+}
+
+func (c currentTLS) ClientHandshake(ctx context.Context, host string, plain net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return credentials.NewTLS(endpoint.CurrentTLS(c.cfg)).ClientHandshake(ctx, host, plain)
 }
 
 // connect waits until the connection stands or has failed. The next call says why it failed.
@@ -189,14 +202,17 @@ func (e *link) send(ctx context.Context, c *call) error {
 	}
 	sent, err := e.carry(ctx, c)
 	if err == nil {
+		e.served.Store(true)
 		return nil
 	}
 	if ctx.Err() != nil {
-		err = context.Cause(ctx)
-	} else if err = fromStatus(err); isAnswer(err) {
-		return err
+		return &failure{url: e.url, cause: context.Cause(ctx), final: sent && !c.repeatable()}
 	}
-	return &failure{url: e.url, cause: err, final: sent && !c.repeatable() && !declined(err)}
+	r := fromStatus(err, c.repeatable(), e.served.Load())
+	if r.verdict == verdict.Refused {
+		return r
+	}
+	return &failure{url: e.url, cause: r, final: sent && !r.verdict.Repeatable(c.repeatable())}
 }
 
 // carry reports whether the request may have arrived.
@@ -221,7 +237,7 @@ func (e *link) openStream(ctx context.Context, desc *grpc.StreamDesc, method str
 	}
 	stream, err := e.conn.NewStream(requireLeader(withToken), desc, method, options...)
 	if err != nil {
-		return nil, &failure{url: e.url, cause: fromStatus(err)}
+		return nil, &failure{url: e.url, cause: StreamError(err)}
 	}
 	return stream, nil
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/client"
+	"pando/internal/endpoint/verdict"
 )
 
 // failure says why an endpoint has not carried out a call, or may not have.
@@ -34,11 +35,32 @@ type refusal struct {
 	code    codes.Code
 	message string
 	key     string // as in client.Error
+	verdict verdict.Verdict
 }
 
-func fromStatus(err error) error {
+// fromStatus judges a gRPC error. read and served are as in verdict.Response.
+func fromStatus(err error, read, served bool) *refusal {
 	s := status.Convert(err)
-	return &refusal{code: s.Code(), message: s.Message()}
+	r := &refusal{code: s.Code(), message: s.Message(), verdict: verdict.Declined}
+	if r.message != status.Convert(rpctypes.ErrGRPCNotSupportedForLearner).Message() {
+		r.verdict = verdict.Of(verdict.Response{Status: r.httpStatus(), Read: read, Served: served})
+	}
+	return r
+}
+
+// httpStatus returns the status that a gateway has sent, or the v2 API's status for a member's error.
+func (r *refusal) httpStatus() (sent int) {
+	_, _ = fmt.Sscanf(r.message, "unexpected HTTP status code received from server: %d", &sent) // gRPC keeps only this text
+	switch {
+	case sent >= http.StatusMultipleChoices:
+		return sent
+	case sent != 0, r.code == codes.Unimplemented && r.message == "": // a member always gives a reason
+		return http.StatusNotFound
+	case r.Is(rpctypes.ErrNotCapable):
+	case r.code == codes.Unavailable, r.code == codes.DeadlineExceeded, r.code == codes.Canceled, r.code == codes.Internal:
+		return http.StatusInternalServerError
+	}
+	return http.StatusBadRequest
 }
 
 func (r *refusal) Error() string {
@@ -61,28 +83,10 @@ func (r *refusal) Is(target error) bool {
 // Unwrap gives the refusal the form of package client, where a status from 500 on may pass.
 func (r *refusal) Unwrap() error {
 	e := &client.Error{Message: r.message, Status: http.StatusBadRequest, Key: r.key}
-	if !isAnswer(r) || r.Is(rpctypes.ErrTooManyRequests) {
+	if r.verdict != verdict.Refused || r.Is(rpctypes.ErrTooManyRequests) {
 		e.Status = http.StatusServiceUnavailable
 	}
 	return e
-}
-
-// isAnswer reports whether the cluster has decided, so that another member would say the same.
-func isAnswer(err error) bool {
-	r, ok := errors.AsType[*refusal](err)
-	if !ok || declined(r) {
-		return false
-	}
-	if r.Is(rpctypes.ErrNotCapable) {
-		return true
-	}
-	return r.code != codes.Unavailable && r.code != codes.DeadlineExceeded &&
-		r.code != codes.Canceled && r.code != codes.Internal
-}
-
-// declined reports whether a learner has refused a call that only voters serve.
-func declined(err error) bool {
-	return err.Error() == status.Convert(rpctypes.ErrGRPCNotSupportedForLearner).Message()
 }
 
 // lacksRoom reports whether a member has refused a write because its database or its log is full.
@@ -96,7 +100,7 @@ func StreamError(err error) error {
 	if _, ok := status.FromError(err); !ok {
 		return err
 	}
-	return fromStatus(err)
+	return fromStatus(err, true, true)
 }
 
 // Unavailable reports whether no endpoint has answered.
@@ -105,11 +109,8 @@ func Unavailable(err error) bool {
 	return ok
 }
 
-// Refused reports whether the cluster has refused a call for good, and changed nothing.
-func Refused(err error) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Status < http.StatusInternalServerError && !Unavailable(err)
-}
+// Refused is client.IsRefusal.
+func Refused(err error) bool { return client.IsRefusal(err) }
 
 // TooLarge reports whether a smaller request, or one for a smaller answer, may succeed.
 func TooLarge(err error) bool {
