@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/host/logmark"
 	"pando/store"
 )
 
@@ -71,10 +72,10 @@ func (s *Service) WarnOfGuest() {
 	}
 	kv := guest.Permissions.KV
 	if slices.Contains(kv.Write, "/*") || slices.Contains(kv.Write, "*") {
-		s.log.Warn("authentication is enabled, but clients without credentials may still read and write: " +
-			"the role guest allows it. Take its permissions away, or delete it")
+		s.log.Warn("authentication is enabled, but clients without credentials may still read and write: "+
+			"the role guest allows it. Take its permissions away, or delete it", logmark.Omit)
 		return
 	}
 	s.log.Warn("authentication is enabled, and the role guest grants access to clients without credentials",
-		zap.Strings("read", kv.Read), zap.Strings("write", kv.Write))
+		zap.Strings("read", kv.Read), zap.Strings("write", kv.Write), logmark.Omit)
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/time/rate"
 
+	"pando/internal/host/logmark"
 	"pando/store"
 )
 
@@ -118,7 +119,8 @@ func (s *Service) AllowRoot(ctx context.Context, v *store.View, c Credentials) e
 func (s *Service) reportWrong(c Credentials) {
 	s.wrong.Do(func() {
 		name := c.User[:min(len(c.User), 64)]
-		s.log.Warn("wrong user name or password (not every attempt is logged)", zap.String("user", name), zap.String("from", c.From))
+		s.log.Warn("wrong user name or password (not every attempt is logged)", zap.String("user", name), zap.String("from", c.From),
+			logmark.Clients)
 	})
 }
 

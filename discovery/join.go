@@ -15,6 +15,7 @@ import (
 
 	v2 "pando/client"
 	"pando/config"
+	"pando/internal/host/logmark"
 	"pando/internal/host/wait"
 )
 
@@ -98,7 +99,8 @@ func (s Service) find(ctx context.Context, self *member) ([]config.Member, error
 		if time.Since(began) > pause { // it was there for a while
 			pause = firstWait
 		}
-		s.Logger.Error("discovery: error connecting to "+c.token.Redacted()+", retrying in "+pause.String(), zap.Error(err))
+		s.Logger.Error("discovery: error connecting to "+c.token.Redacted()+", retrying in "+pause.String(), zap.Error(err),
+			logmark.Omit)
 		if !wait.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}

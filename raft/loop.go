@@ -4,6 +4,8 @@ import (
 	etcdraft "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+
+	"pando/internal/host/logmark"
 )
 
 // loop owns the RawNode. It never waits for the disk or the state machine: their work queues here.
@@ -185,7 +187,11 @@ func (l *loop) publishStatus() {
 // leaderChanged resets what depends on who leads.
 func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	if s.Lead != l.leader {
-		l.log.Info(l.describeLeader(s.Lead), zap.Uint64("term", l.term))
+		mark := zap.Skip()
+		if s.Lead == l.self { // one member's line is enough for `pando status`
+			mark = logmark.Routine
+		}
+		l.log.Info(l.describeLeader(s.Lead), zap.Uint64("term", l.term), mark)
 		l.cfg.Observer.LeaderChanged(s.Lead)
 	}
 	if s.RaftState == etcdraft.StateLeader && !l.leading {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/internal/host/logmark"
 )
 
 // crowdedFor is how long a port counts as crowded after it has refused a connection.
@@ -27,7 +29,7 @@ func (p *Ports) limit(at *port, n int, warning string) {
 		r.last = time.Now()
 		if time.Since(r.logged) >= time.Minute {
 			r.logged = r.last
-			p.log.Warn(warning, zap.Int("limit", n), zap.Uint64("refused so far", r.count))
+			p.log.Warn(warning, zap.Int("limit", n), zap.Uint64("refused so far", r.count), logmark.Clients)
 		}
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"net/http"
 
 	"go.uber.org/zap"
+
+	"pando/internal/host/logmark"
 )
 
 // ExplainRefusal is told of an HTTP request that was refused. It logs the header that has kept the
@@ -20,7 +22,8 @@ func (g *Guard) ExplainRefusal(log *zap.Logger, api API, r *http.Request) {
 		g.explained.Do(func() {
 			log.Warn("a request was refused: its certificate names no user, because it has the header "+header+
 				". Have the proxy's clients log in. If the proxy drops that header, they all get the certificate's rights",
-				zap.String("remote", r.RemoteAddr), zap.String("certificate", r.TLS.VerifiedChains[0][0].Subject.CommonName))
+				zap.String("remote", r.RemoteAddr), zap.String("certificate", r.TLS.VerifiedChains[0][0].Subject.CommonName),
+				logmark.Clients)
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/host/logmark"
 	"pando/internal/host/wait"
 )
 
@@ -109,7 +110,10 @@ func (a *Account) CutOrAbort(why, remote string, abort func()) {
 
 func (b *Budget) noteCut(why, remote string) {
 	b.cut.Add(1)
-	b.cutWarning.Do(func() { b.options.Logger.Warn("disconnected a client: "+why, zap.String("remote", remote)) })
+	b.cutWarning.Do(func() {
+		b.options.Logger.Warn("disconnected a client: "+why, zap.String("remote", remote),
+			logmark.Clients)
+	})
 }
 
 // CutWhen cuts the connection once a condition holds. A goroutine polls it until stop is called.

@@ -20,6 +20,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
+	"pando/internal/host/logmark"
 	"pando/internal/host/memory"
 	"pando/store"
 	"pando/tree"
@@ -191,7 +192,8 @@ func (q *Quota) mayUseLastEighth(v *store.View, p *Plan, after int64) bool {
 func (q *Quota) Refused(refusal *store.Error) *store.Error {
 	q.refused.Add(1)
 	q.warning.Do(func() {
-		q.log.Warn("writes that make the v2 tree larger are refused: "+refusal.Cause, zap.String("largest directories", fmt.Sprint(q.largest())))
+		q.log.Warn("writes that make the v2 tree larger are refused: "+refusal.Cause, zap.String("largest directories", fmt.Sprint(q.largest())),
+			logmark.Clients)
 	})
 	return refusal
 }

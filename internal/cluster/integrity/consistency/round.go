@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/integrity/consistency/verdict"
+	"pando/internal/host/logmark"
 	"pando/internal/host/wait"
 	"pando/internal/v3db"
 	"pando/store"
@@ -214,7 +215,7 @@ func (c *Checker) logChanges(before, now *verdict.Verdict) {
 	}
 	for id := range before.Findings {
 		if _, still := now.Findings[id]; !still {
-			c.options.Logger.Info("the alarm CORRUPT has ended for " + name(id))
+			c.options.Logger.Info("the alarm CORRUPT has ended for "+name(id), logmark.Keep)
 		}
 	}
 }

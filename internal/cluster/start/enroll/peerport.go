@@ -14,6 +14,7 @@ import (
 	"pando/internal/guard/access"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
+	"pando/internal/host/logmark"
 )
 
 const (
@@ -76,7 +77,8 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request, certified bool
 	}
 	if refusesToken(err) {
 		s.wrongTokens.Do(func() {
-			s.log.Warn("refused a machine that wants to join (not every attempt is logged)", zap.String("from", from), zap.Error(err))
+			s.log.Warn("refused a machine that wants to join (not every attempt is logged)", zap.String("from", from), zap.Error(err),
+				logmark.Clients)
 		})
 	}
 	if err != nil {
