@@ -14,7 +14,7 @@ import (
 const (
 	linesPerMinute = 30
 	// MaxName is how many bytes of a key are logged: it may have a megabyte, and any client can be slow.
-	MaxName = 512
+	MaxName = seldom.MaxText
 )
 
 // Log is where the lines go. Any goroutine may call its methods.

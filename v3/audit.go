@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -17,6 +18,7 @@ import (
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
+	"pando/internal/ports/refusals"
 )
 
 const forwardedFor = "x-forwarded-for"
@@ -98,6 +100,14 @@ func isRefusal(err error) bool {
 	code := status.Code(err)
 	return code == codes.PermissionDenied || code == codes.Unauthenticated ||
 		errors.Is(err, rpctypes.ErrGRPCAuthFailed) || errors.Is(err, rpctypes.ErrGRPCUserEmpty)
+}
+
+// logRefusal tells the log of a call that has ended with an error.
+func (c *callers) logRefusal(client *traffic.Client, method string, key []byte, err error) {
+	c.refusals.Write(c.log, refusals.V3(err), func() refusals.Request {
+		who := cmp.Or(client, traffic.Nobody)
+		return refusals.Request{Method: method, Key: string(key), From: who.Address, User: who.User}
+	})
 }
 
 // recordRefusal records a call that has ended with an error, if that is a refusal. The request is nil

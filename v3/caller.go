@@ -13,13 +13,15 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"pando/internal/ports/refusals"
 	"pando/internal/v3db"
 )
 
 // callers finds out who has made a call, and tells the audit log.
 type callers struct {
 	*core
-	secret string // by which the inner client is known
+	refusals refusals.Log
+	secret   string // by which the inner client is known
 }
 
 // rootName is the user that a member passes for when it writes something by itself.

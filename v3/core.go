@@ -7,6 +7,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.uber.org/zap"
 
+	"pando/internal/host/logmark"
+	"pando/internal/host/seldom"
 	"pando/internal/v3db"
 )
 
@@ -51,8 +53,16 @@ type core struct {
 	options Options
 	details DetailObserver
 	log     *zap.Logger
+	lines   seldom.Limiter  // of warnSeldom
 	life    context.Context // of what the member does by itself; ends when a stop begins
 	wg      sync.WaitGroup  // Close waits for it
+}
+
+// warnSeldom logs a warning that clients can cause at any rate.
+func (c *core) warnSeldom(message string, fields ...zap.Field) {
+	if dropped, ok := c.lines.Allow(message); ok {
+		c.log.Warn(message, append(fields, dropped, logmark.Clients)...)
+	}
 }
 
 // header is that of an answer as of a revision; 0 is the latest.

@@ -18,6 +18,7 @@
 //	watchhistory.go   reading a history that is too large for mvcc
 //	lease.go          leases
 //	primary.go        the leader counts their time and ends them
+//	lapses.go         the log line for a lease whose renewals have stopped
 //	checkpoint.go     the time that they have left, for the next leader
 //	keepalive.go      a client's stream of renewals
 //	renew.go          renewals in batches

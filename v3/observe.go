@@ -129,6 +129,9 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 	if err != nil {
 		o.callers.recordRefusal(timed.client, info.FullMethod, request, err)
 	}
+	if err != nil && !probe {
+		o.callers.logRefusal(timed.client, info.FullMethod, keyOf(request), err)
+	}
 	if o.slow.Is(took) && strings.HasPrefix(info.FullMethod, ownServices) {
 		o.options.Observer.Slow()
 		o.slow.Write(func() []zap.Field { return slowCall(timed, info.FullMethod, request, answer, err, took) })
@@ -144,6 +147,9 @@ func (o *observer) observeStream(server any, stream grpc.ServerStream, info *grp
 	client := o.callers.count(stream.Context(), false)
 	err := next(server, countedStream{streamWith{stream, traffic.WithClient(stream.Context(), client)}, m, client})
 	o.callers.recordRefusal(client, info.FullMethod, nil, err)
+	if stream.Context().Err() == nil { // or else the client has ended the stream
+		o.callers.logRefusal(client, info.FullMethod, nil, err)
+	}
 	m.ended(status.Code(err), time.Since(began))
 	return err
 }

@@ -22,6 +22,7 @@ import (
 type primary struct {
 	*core
 	proposer    *proposer
+	lapses      *lapses
 	term        atomic.Uint64               // in which this member counts the time, or 0
 	checkpoints atomic.Pointer[checkpoints] // of the last term in which this member led
 }
@@ -124,7 +125,7 @@ func (p *primary) endDue(leading context.Context, term uint64, due []*lease.Leas
 		var ends sync.WaitGroup
 		var anyEnded atomic.Bool
 		for _, l := range batch {
-			ends.Go(func() { anyEnded.CompareAndSwap(false, p.endLease(leading, term, l.ID)) })
+			ends.Go(func() { anyEnded.CompareAndSwap(false, p.endLease(leading, term, l)) })
 		}
 		if ends.Wait(); len(batch) > 0 && !anyEnded.Load() {
 			return
@@ -136,13 +137,15 @@ func (p *primary) endDue(leading context.Context, term uint64, due []*lease.Leas
 }
 
 // endLease proposes the end of one. If that fails, the lessor comes back to it.
-func (p *primary) endLease(leading context.Context, term uint64, id lease.LeaseID) (gone bool) {
+func (p *primary) endLease(leading context.Context, term uint64, l *lease.Lease) (gone bool) {
+	id, keys := l.ID, l.Keys() // the revocation detaches the keys
 	err := p.proposer.writeInTerm(leading, term, &pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: int64(id)}})
 	if err == nil {
 		p.details.LeaseExpired()
+		p.lapses.expired(p.log, l, keys)
 	}
 	if gone = err == nil || errors.Is(err, lease.ErrLeaseNotFound); !gone && leading.Err() == nil {
-		p.log.Warn("cannot end a lease, will retry", zap.Int64("lease", int64(id)), zap.Error(err))
+		p.warnSeldom("cannot end a lease, will retry", zap.Int64("lease", int64(id)), zap.Error(err))
 	}
 	return gone
 }
@@ -197,6 +200,7 @@ func (p *primary) renewAlone(r *renewal) bool {
 func (p *primary) extend(id int64) (ttl int64) {
 	if found := p.db.Lessor().Find(id); found != nil && found.Remaining() > time.Millisecond {
 		if ttl, err := p.checkpoints.Load().renew(p.db.Lessor(), found.ID); err == nil {
+			p.lapses.noteRenewal(p.db.Lessor(), found.ID)
 			return ttl
 		}
 	}

@@ -54,12 +54,12 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	if details, ok := o.Observer.(DetailObserver); ok {
 		c.details = details
 	}
-	who, leaders := &callers{c, rand.Text()}, &leaderWatch{leaderless.New(m.LeaderV3, o.Leaderless)}
+	who, leaders := &callers{core: c, secret: rand.Text()}, &leaderWatch{leaderless.New(m.LeaderV3, o.Leaderless)}
 	writes := &proposer{c, who, v3db.NewPreflight(d, m)}
 	s := &Server{
 		service:  service{c, who, &authorizer{c, who, leaders}, writes},
 		observer: &observer{c, who, map[string]method{}, slowlog.New(o.Slow, o.Logger)},
-		primary:  &primary{core: c, proposer: writes},
+		primary:  &primary{core: c, proposer: writes, lapses: newLapses()},
 		cancel:   cancel,
 		sockets:  newOpenSockets(),
 	}

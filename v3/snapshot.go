@@ -30,10 +30,10 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 		return asStatus(err)
 	}
 	if !m.catchUp(ctx) && ctx.Err() == nil {
-		m.log.Warn("sending a snapshot that no quorum has confirmed: it may lack the latest writes")
+		m.warnSeldom("sending a snapshot that no quorum has confirmed: it may lack the latest writes")
 	}
 	if m.options.Store.View().KeySpace().Nodes > 0 {
-		m.log.Warn("the keys of the v2 API are not in a snapshot of the v3 API: pando backup FILE saves both")
+		m.warnSeldom("the keys of the v2 API are not in a snapshot of the v3 API: pando backup FILE saves both")
 	}
 	image, err := m.reader.Image()
 	if err != nil {

@@ -240,11 +240,17 @@ func (w *watches) create(r *pb.WatchCreateRequest) error {
 	header := w.s.header(0) // a client that loses its connection begins again there, so the watch must not be ahead of it
 	id, err := w.begin(r, header.Revision)
 	if err != nil {
+		w.logRefusal(r.Key, err)
 		return w.send(&pb.WatchResponse{
 			Header: header, WatchId: noWatcher, Created: true, Canceled: true, CancelReason: err.Error(),
 		})
 	}
 	return w.send(&pb.WatchResponse{Header: header, WatchId: id, Created: true})
+}
+
+// logRefusal tells the log of a watch that the server refuses or cancels. Its stream continues.
+func (w *watches) logRefusal(key []byte, err error) {
+	w.s.callers.logRefusal(w.client, pb.Watch_Watch_FullMethodName, key, asStatus(err))
 }
 
 func (w *watches) begin(r *pb.WatchCreateRequest, revision int64) (id int64, err error) {

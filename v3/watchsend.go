@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
 
@@ -62,8 +63,12 @@ func (w *watches) tell(u update) error {
 		return nil
 	}
 	r.WatchId = watch.id
+	if r.Canceled {
+		w.logRefusal(watch.key, rpctypes.ErrGRPCCompacted)
+	}
 	if err := w.s.authorizer.maySee(w.stream.Context(), watch, u.Events); err != nil {
 		w.remove(watch)
+		w.logRefusal(watch.key, err)
 		r.Canceled, r.CancelReason = true, err.Error()
 		return w.send(r)
 	}

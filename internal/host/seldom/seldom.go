@@ -9,6 +9,12 @@ import (
 	"go.uber.org/zap"
 )
 
+// MaxText is how many bytes of a client's text are logged. A key may have a megabyte.
+const MaxText = 512
+
+// Shorten cuts a client's text to MaxText bytes.
+func Shorten(text string) string { return text[:min(len(text), MaxText)] }
+
 // maxTopics bounds the topics of one minute. Lines about further topics are dropped.
 const maxTopics = 100
 

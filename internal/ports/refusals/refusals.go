@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.uber.org/zap"
@@ -16,7 +17,6 @@ import (
 	"pando/internal/host/logmark"
 	"pando/internal/host/seldom"
 	"pando/internal/member/outcome"
-	"pando/slowlog"
 	"pando/store"
 )
 
@@ -90,6 +90,8 @@ var everydayV3 = map[string]bool{
 	rpctypes.ErrStopped.Error():          true,
 }
 
+const tokensPath = "/v2/tokens"
+
 // Request says who has asked for what. Empty fields are left out.
 type Request struct{ Method, Path, Key, From, User string }
 
@@ -109,6 +111,9 @@ func (l *Log) Write(log *zap.Logger, why Reason, describe func() Request) {
 	if why.Failed {
 		what = "a request failed: "
 	}
+	if strings.HasPrefix(r.Path, tokensPath) { // the client may have sent a whole token in place of its ID
+		r.Path = tokensPath
+	}
 	level := zap.WarnLevel
 	if why == V2Off {
 		level, log = zap.InfoLevel, log.With(logmark.Routine)
@@ -121,5 +126,5 @@ func field(name, text string) zap.Field {
 	if text == "" {
 		return zap.Skip()
 	}
-	return zap.String(name, text[:min(len(text), slowlog.MaxName)])
+	return zap.String(name, seldom.Shorten(text))
 }
