@@ -17,6 +17,9 @@ var said = []struct{ part, peer, client string }{
 	{"didn't provide a certificate",
 		"it needs --peer-cert-file and --peer-key-file: this member has --peer-client-cert-auth",
 		"it has to present a certificate, because this server has --client-cert-auth (curl: --cert and --key, etcdctl: --cert-file and --key-file)"},
+	{"bad record MAC", // with TLS 1.3, OpenSSL sends this alert unencrypted
+		"it probably does not accept this server's certificate: it needs the CA's certificate (curl: --cacert), " +
+			"and has to connect to a host that the certificate names", ""},
 	{"negative serial number",
 		"its certificate has a negative serial number, which is not valid: reissue it", ""},
 	{"unsupported elliptic curve", supportedKeys, ""},
@@ -54,8 +57,7 @@ var alerts = []struct{ part, peer, client string }{
 			"that it connects to in subjectAltName. Its clock has to be right, too"},
 }
 
-// advise says what to do about a handshake that failed; nothing if it is nothing that an operator has to know, such as a
-// connection that was closed.
+// advise says what to do about a handshake that failed. The advice is empty if the cause is unknown.
 func (s *Source) advise(err error) advice {
 	if s.o.Hint != "" && isAboutTrust(err) {
 		return advice{s.o.Hint, s.o.Hint}
@@ -71,7 +73,7 @@ func (s *Source) advise(err error) advice {
 	switch {
 	case !noTLS && !strings.Contains(text, "server gave HTTP response"), strings.Contains(text, "SSLv2"):
 	case s.o.Port == "client":
-		return advice{} // the answer, in HTTP, says what is wrong
+		return advisef("it does not speak TLS: its URL has to begin with https://")
 	default:
 		return advisef("it does not speak TLS: compare http and https in the peer URLs of both")
 	}

@@ -209,7 +209,7 @@ func TestFirstWords(t *testing.T) {
 	for _, c := range []struct{ port, words, says string }{
 		{"client", "\x80\x2e\x01\x03\x01\x00\x15\x00\x00\x00\x10", "it begins as SSL 2 did"},
 		{"peer", "\x80\x2e\x01\x03\x01\x00\x15\x00\x00\x00\x10", "it begins as SSL 2 did"},
-		{"client", "GET / HTTP/1.1\r\n\r\n", ""},
+		{"client", "GET / HTTP/1.1\r\n\r\n", "its URL has to begin with https://"},
 		{"peer", "GET / HTTP/1.1\r\n\r\n", "compare http and https"},
 	} {
 		s, logs := load(t, Options{Port: c.port, CertFile: ours.Cert, KeyFile: ours.Key, TrustedCAFile: ours.Cert})

@@ -1,16 +1,18 @@
 package tlsconfig
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
-	"maps"
+	"io"
 	"net"
 	"net/http"
-	"sync"
-	"time"
+	"slices"
+	"syscall"
 
 	"go.uber.org/zap"
 
+	"pando/internal/host/logmark"
 	"pando/internal/ports/ability"
 )
 
@@ -19,27 +21,31 @@ const maxError = 500
 
 // logFailure logs what went wrong with a connection at an address. The same advice is given once a minute to each who; how many
 // more there were since is said with the next one.
-func (s *Source) logFailure(what, who, address string, err error) {
+func (s *Source) logFailure(what, who, address string, err error, marks ...zap.Field) {
 	a := s.advise(err)
-	if a.text == "" {
+	if a.text == "" && hungUp(err) {
 		s.log.Debug(what, zap.String("address", address), zap.String("error", shortened(err.Error(), maxError)))
 		return
 	}
-	due, silent := s.failed.now(what+who+a.format, time.Now())
+	dropped, due := s.failed.Allow(what + who + a.format)
 	if !due {
 		return
 	}
-	fields := []zap.Field{
-		zap.String("address", address), zap.String("error", shortened(err.Error(), maxError)), zap.String("hint", a.text),
+	fields := append(marks, zap.String("address", address), zap.String("error", shortened(err.Error(), maxError)))
+	if a.text != "" {
+		fields = append(fields, zap.String("hint", a.text))
 	}
 	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && len(refused.UnverifiedCertificates) > 0 {
 		subject := refused.UnverifiedCertificates[0].Subject.String()
 		fields = append(fields, zap.String("certificate", shortened(subject, maxNames)))
 	}
-	if silent > 0 {
-		fields = append(fields, zap.Int("not_logged_since", silent))
-	}
-	s.log.Warn(what, fields...)
+	s.log.Warn(what, append(fields, dropped)...)
+}
+
+// hungUp reports whether either side has merely closed the connection, as health checks do.
+func hungUp(err error) bool {
+	ends := []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE, context.Canceled}
+	return slices.ContainsFunc(ends, func(end error) bool { return errors.Is(err, end) })
 }
 
 // ConnState is for the http.Server of the port: it logs, now and then, why somebody who connected was turned away. Members are
@@ -69,47 +75,5 @@ func (s *Source) ConnState(c net.Conn, state http.ConnState) {
 	if s.o.Port == "peer" {
 		host, _, _ = net.SplitHostPort(address) // "" for all that have none
 	}
-	s.logFailure("a connection to the "+s.o.Port+" port was refused: the TLS handshake failed", host, address, err)
-}
-
-const (
-	again     = time.Minute // before the same thing is logged again
-	maxSeldom = 100         // things that are remembered; beyond that, nothing new is logged
-)
-
-// seldom decides what is logged: members try again several times a second, and strangers as often as they like.
-type seldom struct {
-	mu   sync.Mutex
-	last map[string]*line
-}
-
-// line is when something was logged last, and how often it was not since.
-type line struct {
-	at     time.Time
-	silent int
-}
-
-// now reports whether a thing is to be logged, and how often it was not since the last time.
-func (s *seldom) now(what string, now time.Time) (due bool, silent int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if l := s.last[what]; l != nil {
-		if now.Sub(l.at) < again {
-			l.silent++
-			return false, 0
-		}
-		silent, *l = l.silent, line{at: now}
-		return true, silent
-	}
-	if len(s.last) >= maxSeldom {
-		maps.DeleteFunc(s.last, func(_ string, l *line) bool { return now.Sub(l.at) >= again })
-		if len(s.last) >= maxSeldom {
-			return false, 0
-		}
-	}
-	if s.last == nil {
-		s.last = map[string]*line{}
-	}
-	s.last[what] = &line{at: now}
-	return true, 0
+	s.logFailure("a connection to the "+s.o.Port+" port was refused: the TLS handshake failed", host, address, err, logmark.Clients)
 }

@@ -125,7 +125,7 @@ func (s *Source) certificate() *tls.Certificate {
 		return pair
 	}
 	defer s.renewing.Unlock()
-	if now.Sub(s.renewed) < again {
+	if now.Sub(s.renewed) < time.Minute {
 		return pair // the new one is about to be read, or could not be written
 	}
 	s.renewed = now

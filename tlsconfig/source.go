@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"pando/internal/host/seldom"
 )
 
 // Options are the certificate flags of one port.
@@ -72,7 +74,7 @@ type Source struct {
 
 	// serving caches what was made from the latest pair and pool. Anyone may replace it.
 	serving atomic.Pointer[serving]
-	failed  seldom
+	failed  seldom.Limiter
 
 	connections connections
 }

@@ -162,31 +162,6 @@ func TestRemarks(t *testing.T) {
 	}
 }
 
-// TestSeldom: the same thing once a minute, and not more things than can be remembered.
-func TestSeldom(t *testing.T) {
-	var s seldom
-	now := time.Now()
-	logs := func(what string, at time.Time) bool { due, _ := s.now(what, at); return due }
-	if !logs("a", now) || logs("a", now.Add(again/2)) || logs("a", now.Add(again-1)) {
-		t.Error("the same thing is not logged once a minute")
-	}
-	if due, silent := s.now("a", now.Add(again)); !due || silent != 2 {
-		t.Errorf("after a minute: %v, %d were not logged", due, silent)
-	}
-	logged := 0
-	for i := range 10 * maxSeldom {
-		if logs(fmt.Sprint(i), now.Add(again)) {
-			logged++
-		}
-	}
-	if logged != maxSeldom-1 || len(s.last) > maxSeldom {
-		t.Errorf("%d things are logged, %d remembered", logged, len(s.last))
-	}
-	if !logs("b", now.Add(2*again)) {
-		t.Error("what is long past takes the room of what is new")
-	}
-}
-
 // TestNoAdvice: connections that end without a handshake are nobody's business.
 func TestNoAdvice(t *testing.T) {
 	for _, err := range []error{io.EOF, net.ErrClosed, os.ErrDeadlineExceeded, errors.New("read: connection reset by peer")} {
