@@ -1,6 +1,8 @@
 package store
 
 import (
+	"slices"
+	"strings"
 	"sync"
 
 	"pando/tree"
@@ -14,6 +16,8 @@ const (
 	// stale entries go faster than new ones come, and make room for new values.
 	sweepEntries = 8
 	sweepBytes   = 64
+	// maxLapsed bounds the result of Lapsed.
+	maxLapsed = 10
 )
 
 // schedule has an entry for every node with a TTL. The removal of a large directory leaves stale
@@ -26,6 +30,9 @@ type schedule struct {
 	step  int // expiryStep, but in tests
 	// All stale entries lie in these ranges. sweeping only shrinks, so waiting gets its turn.
 	sweeping, waiting pathRange
+	// lapsed is what Lapsed returns for the time lapsedAt. mu guards both.
+	lapsed   []string
+	lapsedAt int64
 }
 
 // pathRange is the paths p with from <= p < to.
@@ -117,6 +124,29 @@ func (s *Store) ExpiryStep(now int64) int64 {
 		}
 	}
 	return now
+}
+
+func (d *schedule) noteLapse(path string, now int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.lapsedAt != now {
+		d.lapsed, d.lapsedAt = nil, now
+	}
+	key, isKey := strings.CutPrefix(path, keysPrefix)
+	if isKey && len(d.lapsed) < maxLapsed {
+		d.lapsed = append(d.lapsed, strings.Clone(key))
+	}
+}
+
+// Lapsed returns up to ten keys that had been refreshed or updated, and that the SYNC with the given
+// Time has removed. The next SYNC may make the store forget them. Any goroutine may call Lapsed.
+func (s *Store) Lapsed(syncTime int64) []string {
+	s.due.mu.Lock()
+	defer s.due.mu.Unlock()
+	if s.due.lapsedAt != syncTime {
+		return nil
+	}
+	return slices.Clone(s.due.lapsed)
 }
 
 // Expirations returns two times between which all nodes with a TTL are due, or zeros if there is

@@ -40,7 +40,11 @@ func (s *Store) expire(now int64) {
 			s.due.remove(path)
 			continue
 		}
-		s.remove(actionExpire, path, false)
+		renewed := s.due.index.NextWasRenewed() // a snapshot does not keep this, but keeps the indexes
+		old := s.remove(actionExpire, path, false).PrevNode
+		if renewed || old.ModifiedIndex != old.CreatedIndex {
+			s.due.noteLapse(path, now)
+		}
 		s.stats.count(opExpire, true)
 	}
 }

@@ -19,6 +19,7 @@ import (
 type entry struct {
 	expiration int64
 	path       string
+	renewed    bool // the entry has replaced an earlier entry for its path
 }
 
 // Index holds paths, each with the time at which it is due. The zero value is not ready; New returns one that is.
@@ -41,16 +42,17 @@ func before(a, b entry) bool {
 
 // Set adds a path, or changes when it is due: expiration is in nanoseconds since 1970.
 func (x *Index) Set(path string, expiration int64) {
-	if old, replaced := x.byPath.Set(path, expiration); replaced {
-		x.byTime.Delete(entry{old, path})
+	old, replaced := x.byPath.Set(path, expiration)
+	if replaced {
+		x.byTime.Delete(entry{expiration: old, path: path})
 	}
-	x.byTime.Set(entry{expiration, path})
+	x.byTime.Set(entry{expiration, path, replaced})
 }
 
 // Remove takes a path out. Nothing happens if it is not there.
 func (x *Index) Remove(path string) {
 	if expiration, ok := x.byPath.Delete(path); ok {
-		x.byTime.Delete(entry{expiration, path})
+		x.byTime.Delete(entry{expiration: expiration, path: path})
 	}
 }
 
@@ -63,7 +65,7 @@ func (x *Index) RemoveBelow(dir string) {
 			return false
 		}
 		if path != dir { // the root is its own prefix
-			below = append(below, entry{expiration, path})
+			below = append(below, entry{expiration: expiration, path: path})
 		}
 		return true
 	})
@@ -78,6 +80,12 @@ func (x *Index) RemoveBelow(dir string) {
 func (x *Index) Next() (path string, expiration int64, ok bool) {
 	e, ok := x.byTime.Min()
 	return e.path, e.expiration, ok
+}
+
+// NextWasRenewed reports whether the path that Next returns has been set more than once.
+func (x *Index) NextWasRenewed() bool {
+	e, _ := x.byTime.Min()
+	return e.renewed
 }
 
 // Last returns the latest expiration, or 0 if the index is empty.

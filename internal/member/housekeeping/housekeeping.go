@@ -14,6 +14,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/compat"
+	"pando/internal/host/logmark"
+	"pando/internal/host/seldom"
 	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/member/clock"
@@ -43,6 +45,7 @@ type Loop struct {
 	synced     time.Time // when the clock was last proposed
 	mixedSince time.Time // since when the engine keeps to etcd's rules
 	mixedSaid  bool
+	lapses     seldom.Limiter
 }
 
 const (
@@ -58,11 +61,14 @@ const (
 	etcdPulse = 500 * time.Millisecond
 	// mixedPatience is how long a cluster may keep to etcd's rules before the log says so.
 	mixedPatience = time.Minute
+	// lapsesPerMinute bounds the lines of reportLapses.
+	lapsesPerMinute = 10
 )
 
 // Run makes rounds until ctx ends. It calls settled once, when the member is known to its cluster
 // and has nothing more to write for its start.
 func (l *Loop) Run(ctx context.Context, settled func()) {
+	l.lapses.PerMinute = lapsesPerMinute
 	starting := !l.tend(ctx)
 	if !starting {
 		settled()
@@ -135,7 +141,18 @@ func (l *Loop) expire(ctx context.Context, now time.Time) (more bool) {
 	if err != nil && ctx.Err() == nil && m.KeptLeader(st) {
 		m.Log.Warn("cannot expire keys, will retry", zap.Error(err))
 	}
+	l.reportLapses(m.Store.Lapsed(c.Time))
 	return more && err == nil
+}
+
+// reportLapses logs keys that have expired because their owners stopped refreshing them.
+func (l *Loop) reportLapses(keys []string) {
+	for _, key := range keys {
+		if dropped, ok := l.lapses.Allow(""); ok {
+			l.Member.Log.Info("a key that was being refreshed has expired", zap.String("key", seldom.Shorten(key)),
+				dropped, logmark.Keep, logmark.Clients, logmark.Separate)
+		}
+	}
 }
 
 // reportMixed says which members keep the cluster to the rules of etcd 2.3, once each time.
