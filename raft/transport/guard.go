@@ -11,6 +11,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/admission"
+	"pando/internal/host/logmark"
+	"pando/internal/host/seldom"
 	"pando/internal/host/wait"
 )
 
@@ -108,7 +110,7 @@ func (t *Transport) membersOnly(sender func(*http.Request) (uint64, *refusal), r
 
 // logRefusal warns, unless a change of the members explains the refusal: they learn of it one by one.
 func (t *Transport) logRefusal(r *http.Request, refused *refusal) {
-	from := r.Header.Get("X-Server-From")
+	from := seldom.Shorten(r.Header.Get("X-Server-From"))
 	switch refused {
 	case errNotYet, errProcessing:
 	case errGone, errRemoved:
@@ -119,10 +121,8 @@ func (t *Transport) logRefusal(r *http.Request, refused *refusal) {
 				zap.String("remote", r.RemoteAddr))
 		})
 	default:
-		t.refusals.Do(func() {
-			t.log.Warn("refused a request of a peer", zap.String("path", r.URL.Path), zap.String("remote", r.RemoteAddr),
-				zap.String("from", from), zap.Int("status", refused.status), zap.Error(refused))
-		})
+		t.warnSeldom("refused a request of a peer", zap.String("path", seldom.Shorten(r.URL.Path)), zap.String("remote", r.RemoteAddr),
+			zap.String("from", from), zap.Int("status", refused.status), zap.Error(refused), logmark.Clients)
 	}
 }
 

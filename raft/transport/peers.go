@@ -229,6 +229,7 @@ func (t *Transport) remove(id uint64) {
 	t.streams.cut(id)
 	t.held.cut(id)
 	t.raft.RemovePeer(types.ID(id))
+	t.failures.Delete(hex(id))
 	t.pipelines.CloseIdleConnections() // those to others too, which are seldom used
 	t.kept.CloseIdleConnections()
 }

@@ -3,20 +3,25 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
-	"sync"
-	"time"
+	"strings"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
-	"golang.org/x/time/rate"
+)
+
+// rafthttp says only in these lines why a connection has failed.
+const (
+	firstFailure    = "peer became inactive (message send to peer failed)"
+	repeatedFailure = "peer deactivated again"
 )
 
 // routineWarnings are those of rafthttp that every stop of a member causes, several times each.
 var routineWarnings = []string{
 	"closed TCP streaming connection with remote peer",
 	"lost TCP streaming connection with remote peer",
-	"peer became inactive (message send to peer failed)",
+	firstFailure,
 	"failed to close connection with remote peer",
 	"failed to close remote peer connection",
 	"rejected stream from remote peer because it was removed",
@@ -33,30 +38,40 @@ func isRoutine(f zapcore.Field) bool {
 // logUnprocessed warns of a message that the Handler has refused.
 func (t *Transport) logUnprocessed(from uint64, err error) {
 	if !isRoutine(zap.Error(err)) {
-		t.log.Warn("cannot process a raft message", zap.String("from", t.cfg.Name(from)), zap.Error(err))
+		t.warnSeldom("cannot process a raft message", zap.String("from", t.cfg.Name(from)), zap.Error(err))
+	}
+}
+
+// warnSeldom logs a warning that a peer or a stranger can cause at any rate.
+func (t *Transport) warnSeldom(message string, fields ...zap.Field) {
+	if dropped, ok := t.lines.Allow(message); ok {
+		t.log.Warn(message, append(fields, dropped)...)
 	}
 }
 
 // quiet returns the logger for rafthttp, which reports on each stream and each dropped message.
 // The caller of the transport says which members come and go.
-func quiet(log *zap.Logger) *zap.Logger {
-	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core { return quietCore{c, new(sync.Map)} }))
+func (t *Transport) quiet() *zap.Logger {
+	return t.log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core { return quietCore{c, t} }))
 }
 
 // quietCore lowers routine lines to the level debug, and drops most repeats of a warning.
 type quietCore struct {
 	zapcore.Core
-	repeats *sync.Map // a *rate.Sometimes for each of rafthttp's fixed messages
+	t *Transport
 }
 
 // With implements zapcore.Core, as Check and Write do.
 func (c quietCore) With(fields []zapcore.Field) zapcore.Core {
-	return quietCore{c.Core.With(fields), c.repeats}
+	return quietCore{c.Core.With(fields), c.t}
 }
+
+// Enabled lets Check see repeatedFailure, which has the level debug.
+func (c quietCore) Enabled(zapcore.Level) bool { return true }
 
 // Check puts the decision off until the fields are known.
 func (c quietCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
-	if !c.Enabled(e.Level) {
+	if !c.Core.Enabled(e.Level) && !isFailure(e) {
 		return checked
 	}
 	return checked.AddCore(e, c)
@@ -64,17 +79,43 @@ func (c quietCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcor
 
 // Write leaves the rest to the wrapped core, which may have conditions of its own.
 func (c quietCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
+	if isFailure(e) {
+		c.t.noteFailure(fields)
+	}
 	warns := e.Level == zapcore.WarnLevel || e.Level == zapcore.ErrorLevel
 	routine := slices.Contains(routineWarnings, e.Message) || slices.ContainsFunc(fields, isRoutine)
 	if e.Level == zapcore.InfoLevel || warns && routine {
 		e.Level = zapcore.DebugLevel
 	}
-	write := func() { c.Core.Check(e, nil).Write(fields...) }
-	if !warns {
-		write()
-		return nil
+	if warns && !routine {
+		dropped, ok := c.t.lines.Allow(e.Message)
+		if !ok {
+			return nil
+		}
+		fields = append(slices.Clip(fields), dropped)
 	}
-	seldom, _ := c.repeats.LoadOrStore(e.Level.String()+e.Message, &rate.Sometimes{First: 5, Interval: 10 * time.Second})
-	seldom.(*rate.Sometimes).Do(write)
+	c.Core.Check(e, nil).Write(fields...)
 	return nil
+}
+
+func isFailure(e zapcore.Entry) bool {
+	return e.Message == firstFailure || e.Message == repeatedFailure
+}
+
+// noteFailure keeps the cause from an error such as "failed to dial ID on STREAM (CAUSE)".
+func (t *Transport) noteFailure(fields []zapcore.Field) {
+	line := zapcore.NewMapObjectEncoder()
+	for _, f := range fields {
+		f.AddTo(line)
+	}
+	_, cause, _ := strings.Cut(fmt.Sprint(line.Fields["error"]), " (")
+	t.failures.Store(line.Fields["peer-id"], strings.TrimSuffix(cause, ")"))
+}
+
+// LastFailure returns the URLs at which a peer is dialled, and why the last connection to the peer
+// broke or could not be made. The cause is empty if no connection has failed.
+func (t *Transport) LastFailure(id uint64) (urls []string, cause string) {
+	found, _ := t.failures.Load(hex(id))
+	cause, _ = found.(string)
+	return t.urlsOf(id), cause
 }

@@ -14,6 +14,8 @@ import (
 	stats "go.etcd.io/etcd/server/v3/etcdserver/api/v2stats"
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
+
+	"pando/internal/host/seldom"
 )
 
 var errStopped = errors.New("transport: stopped")
@@ -44,8 +46,9 @@ type Transport struct {
 
 	held       presences
 	streams    streams
-	refusals   rate.Sometimes // which of them are logged: anybody can cause them
-	nonMembers rate.Sometimes // the same for senders that are not members
+	failures   sync.Map       // the cause for LastFailure, by the peer's ID in hex
+	lines      seldom.Limiter // of warnings, by their message
+	nonMembers rate.Sometimes // limits the lines about senders that are not members
 
 	clocks clocks
 
@@ -71,7 +74,7 @@ func New(cfg Config) (*Transport, error) {
 		messages:   make(slots, maxMessages),
 		peers:      map[uint64]*peer{},
 		remotes:    map[uint64][]string{},
-		refusals:   rate.Sometimes{First: 10, Interval: time.Second},
+		lines:      seldom.Limiter{PerMinute: 5},
 		nonMembers: rate.Sometimes{Interval: time.Minute},
 	}
 	t.gatekeeper, _ = cfg.Handler.(Gatekeeper)
@@ -81,7 +84,7 @@ func New(cfg Config) (*Transport, error) {
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	id := types.ID(cfg.MemberID)
 	t.raft = &rafthttp.Transport{
-		Logger:      quiet(cfg.Logger),
+		Logger:      t.quiet(),
 		DialTimeout: cfg.DialTimeout,
 		ID:          id,
 		URLs:        urls,

@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/host/logmark"
 	"pando/internal/host/wait"
 	"pando/raft"
 	"pando/store"
@@ -21,6 +22,8 @@ const (
 	lookEvery = time.Second
 	// lostAfter outlasts a connection that is only reset.
 	lostAfter = 3 * time.Second
+	// pausedAfter is how late a look has to be before the log says that this process was paused.
+	pausedAfter = time.Second
 	// overdueAfter outlasts an upgrade or a reboot. That warning is repeated every hour.
 	overdueAfter = 5 * time.Minute
 )
@@ -52,7 +55,7 @@ func (l *Links) Name(id uint64) string {
 // ReportAbsences logs which members are lost, stay away and return, until ctx ends. It comes after Start.
 func (l *Links) ReportAbsences(ctx context.Context) {
 	t := l.transport.Load()
-	for wait.Beat(ctx, lookEvery) {
+	for l.absences.awaitLook(ctx) {
 		view := l.m.View()
 		l.absences.forget(view.Removed)
 		for _, m := range view.Members() {
@@ -63,10 +66,15 @@ func (l *Links) ReportAbsences(ctx context.Context) {
 	}
 }
 
+func (l *Links) lastFailure(id uint64) (urls []string, cause string) {
+	return l.transport.Load().LastFailure(id)
+}
+
 // absences logs one line when a member leaves, and one when it is back.
 type absences struct {
-	log  *zap.Logger
-	name func(id uint64) string
+	log     *zap.Logger
+	name    func(id uint64) string
+	failure func(id uint64) (urls []string, cause string)
 
 	mu sync.Mutex
 	of map[uint64]absence
@@ -78,6 +86,17 @@ type absence struct {
 	reported time.Time     // when the log said that the member is away; zero once it is back
 }
 
+// awaitLook waits until the next look is due, and logs this member's own absence if the timer is
+// late. It returns false if ctx ends first.
+func (as *absences) awaitLook(ctx context.Context) bool {
+	due := time.Now().Add(wait.UntilBeat(lookEvery))
+	running := wait.Sleep(ctx, time.Until(due))
+	if late := time.Since(due); late >= pausedAfter {
+		as.log.Warn("this process did not run: it was paused, or got no CPU", zap.Duration("for", late.Round(100*time.Millisecond)))
+	}
+	return running
+}
+
 // left implements transport.Config.Left.
 func (as *absences) left(id uint64, crashed bool) {
 	as.mu.Lock()
@@ -86,35 +105,44 @@ func (as *absences) left(id uint64, crashed bool) {
 	if crashed {
 		as.log.Warn(as.name(id) + " is gone without a clean stop, and may have crashed: look at its log")
 	} else {
-		as.log.Info(as.name(id) + " has stopped")
+		as.log.Info(as.name(id)+" has stopped", logmark.Keep)
 	}
 }
 
 // look notes since when a member has been connected, which is zero if it is not.
 func (as *absences) look(id uint64, since time.Time, owesGoodbye bool) {
+	urls, cause := as.failure(id)
+	at, why := zap.String("url", strings.Join(urls, ",")), zap.String("error", cause)
 	as.mu.Lock()
 	defer as.mu.Unlock()
 	a := as.of[id]
+	metBefore := a.met
 	if since.IsZero() {
 		a.lasted += lookEvery
 	} else {
 		a.met, a.lasted = true, 0
 	}
 	switch {
+	case !a.reported.IsZero() && a.met && !metBefore:
+		a.reported = time.Time{}
+		as.log.Info(as.name(id)+" has connected", logmark.Routine)
 	case !a.reported.IsZero() && since.After(a.reported):
 		a.reported = time.Time{}
-		as.log.Info(as.name(id) + " is back")
+		as.log.Info(as.name(id)+" is back", logmark.Keep)
+	case a.lasted >= lostAfter && !a.met && a.reported.IsZero() && cause != "": // members start one by one
+		a.reported = time.Now()
+		as.log.Info(as.name(id)+" cannot be reached yet", at, why, logmark.Routine)
 	case a.lasted == lostAfter && a.met && a.reported.IsZero():
 		a.reported = time.Now()
 		if owesGoodbye {
-			as.log.Warn(as.name(id) + " does not answer: check its machine and the network")
+			as.log.Warn(as.name(id)+" does not answer: check its machine and the network", at, why)
 		} else { // a stop of etcd or of an older Pando looks the same
-			as.log.Info(as.name(id) + " has disconnected")
+			as.log.Info(as.name(id)+" has disconnected", at, why, logmark.Keep)
 		}
 	case a.lasted%time.Hour == overdueAfter:
 		a.reported = time.Now()
 		as.log.Warn(fmt.Sprintf("%s has been away for %.0f minutes: start it, check the network, or "+
-			"replace it (docs/clustering.md)", as.name(id), a.lasted.Minutes()), zap.String("id", raft.FormatID(id)))
+			"replace it (docs/clustering.md)", as.name(id), a.lasted.Minutes()), zap.String("id", raft.FormatID(id)), at, why)
 	}
 	as.of[id] = a
 }
