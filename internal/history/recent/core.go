@@ -98,6 +98,10 @@ func (l *List) record(level zapcore.Level, message string, fields ...zap.Field) 
 
 // setDetails writes fields as name=value. Quotes keep a client's text from posing as another field.
 func (e *Entry) setDetails(fields []zap.Field) {
+	limit := maxText
+	if e.Clients {
+		limit = maxClientField
+	}
 	var pairs []string
 	for _, f := range fields {
 		omitted := f.Type != zapcore.DurationType && slices.Contains(omittedFields, f.Key)
@@ -113,10 +117,8 @@ func (e *Entry) setDetails(fields []zap.Field) {
 		case time.Time:
 			text = value.Format(time.RFC3339)
 		}
-		if e.Clients {
-			text = clean(text, maxClientField)
-		}
-		if strings.ContainsAny(text, `"=`) || strings.ContainsFunc(text, unicode.IsSpace) {
+		text = clean(text, limit)
+		if strings.ContainsAny(text, ` "=`) {
 			text = `"` + strings.ReplaceAll(text, `"`, `'`) + `"`
 		}
 		pairs = append(pairs, f.Key+"="+text)
