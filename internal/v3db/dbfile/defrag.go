@@ -245,10 +245,13 @@ func (d *defragmentation) replace(next *generation, anyway bool) (replaced bool,
 	if d.copy.journalBytes > stepBytes && !anyway {
 		return false, nil
 	}
-	next.inherit(d.current.Load())
+	old := d.current.Load()
+	next.inherit(old)
 	if err := d.repeat(next, d.copy.journal); err != nil {
 		return false, err
 	}
+	old.BatchTx().LockOutsideApply() // no commit may fall between the rename and old.replaced
+	defer old.BatchTx().Unlock()
 	if err := os.Rename(d.path, d.config.Path); err != nil {
 		return false, err
 	}
@@ -258,8 +261,9 @@ func (d *defragmentation) replace(next *generation, anyway bool) (replaced bool,
 	}
 	next.serving.Store(true)
 	d.reading.Lock()
-	old := d.current.Swap(next)
+	d.current.Store(next)
 	d.reading.Unlock()
+	old.replaced = true
 	old.endHooks()
 	d.disk.Replaced()
 	closed := make(chan struct{})

@@ -53,6 +53,8 @@ type generation struct {
 	// room is lost. Nothing is written after it, so the file stays as a crash would leave it.
 	serving atomic.Bool
 	lost    error // guarded by the lock of its BatchTx
+	// replaced is set once a copy has taken the file's name. The lock of its BatchTx guards it.
+	replaced bool
 }
 
 // Open opens a file as backend.New does, and panics where that does.
@@ -133,17 +135,18 @@ func (g *generation) Close() error {
 	close(g.stop)
 	g.running.Wait()
 	err := g.Backend.Close()
+	if g.replaced { // the copy has every write
+		return err
+	}
 	return errors.Join(err, g.lost)
 }
 
 // endHooks runs the hooks for the last time, when writes begin to go elsewhere. Otherwise the last
 // commit would save the index of entries that this file lacks, and a backup may still be reading it.
+// The caller holds the lock of the BatchTx.
 func (g *generation) endHooks() {
-	tx := g.BatchTx()
-	tx.LockOutsideApply()
-	defer tx.Unlock()
 	if g.hooks != nil {
-		g.hooks.OnPreCommitUnsafe(hookTx{tx, g})
+		g.hooks.OnPreCommitUnsafe(hookTx{g.BatchTx(), g})
 		g.hooks = nil
 	}
 }

@@ -137,6 +137,10 @@ func (r rescue) OnWrite(entry *zapcore.CheckedEntry, fields []zap.Field) {
 		r.log.Log(entry.Level, entry.Message, fields...)
 		return
 	}
+	if r.g.replaced { // gocryptfs, for example, cannot sync a file that has lost its name
+		r.g.lost = failure
+		return
+	}
 	if failure = r.g.redo.assess(failure); fsys.NoRoom(failure) {
 		if !r.g.serving.Load() {
 			r.g.lost = failure

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"reflect"
 	"syscall"
 	"testing"
 
@@ -135,6 +136,32 @@ func TestACopyWithoutRoom(t *testing.T) {
 	if lift(); !fsys.NoRoom(err) {
 		t.Fatal(err)
 	}
+	g.commit()
+	g.crash()
+}
+
+// forgetfulDisk fails every write to a file that has been replaced, much as gocryptfs does.
+type forgetfulDisk struct {
+	anyDisk
+	old *bolt.DB
+}
+
+func (d forgetfulDisk) Replaced() {
+	writeAt := reflect.ValueOf(d.old).Elem().FieldByName("ops").FieldByName("writeAt").Addr().UnsafePointer()
+	*(*func([]byte, int64) (int, error))(writeAt) = func([]byte, int64) (int, error) { return 0, syscall.ENOENT }
+}
+
+func TestAReplacedFileNeedsNoCommit(t *testing.T) {
+	g := newRig(t)
+	old := g.current.Load()
+	if err := g.Defragment(t.Context(), forgetfulDisk{old: old.redo.db}); err != nil {
+		t.Fatal(err)
+	}
+	<-g.previous
+	if old.lost == nil {
+		t.Error("no commit has failed")
+	}
+	g.writeSome()
 	g.commit()
 	g.crash()
 }
