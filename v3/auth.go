@@ -15,6 +15,7 @@ import (
 type authServer struct {
 	service
 	pb.UnimplementedAuthServer
+	pace loginPace
 }
 
 // change takes a request about users and roles through the log. Before anything was written by the v3 API there are none, and

@@ -28,6 +28,7 @@
 //	auth.go           users and roles: changes and questions
 //	ownusers.go       those that the member makes itself
 //	login.go          passwords and tokens
+//	loginpace.go      how often a user may log in
 //	otherapi.go       v2's root and shared keys in this API, and this API's root in v2
 //	caller.go         who has made a call, also through the server's own client
 //	compact.go        forgetting old revisions

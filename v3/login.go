@@ -63,6 +63,10 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		if err != nil {
 			return nil, asStatus(err)
 		}
+		stored := token != "" // a signed token takes no memory
+		if stored && a.pace.wait(ctx, r.Name) != nil {
+			return nil, asStatus(busy(ctx))
+		}
 		if err := a.alignFirstRelease(ctx, token); err != nil {
 			return nil, asStatus(err)
 		}
