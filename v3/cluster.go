@@ -86,7 +86,9 @@ func (c *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 	if err := c.member.RemoveMemberV3(ctx, r.ID); err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.MemberRemoveResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
+	// A member that has removed itself may never apply that change.
+	others := slices.DeleteFunc(slices.Clone(c.member.MembersV3()), func(m *pb.Member) bool { return m.ID == r.ID })
+	return &pb.MemberRemoveResponse{Header: c.header(0), Members: others}, nil
 }
 
 // parsePeerURLs takes URLs in any spelling, and returns them in the usual one.

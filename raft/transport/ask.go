@@ -80,6 +80,17 @@ func (t *Transport) askWith(ctx context.Context, client *http.Transport, to uint
 	if len(urls) == 0 {
 		return 0, nil, ErrNoPeer
 	}
+	status, answer, err = t.askAt(ctx, client, to, urls, path, body)
+	missed := err != nil || status == http.StatusBadRequest // a TLS port responds to plain HTTP with 400
+	if missed && ctx.Err() == nil {
+		if former := t.formerURLsOf(to); former != nil {
+			return t.askAt(ctx, client, to, former, path, body)
+		}
+	}
+	return status, answer, err
+}
+
+func (t *Transport) askAt(ctx context.Context, client *http.Transport, to uint64, urls []string, path string, body []byte) (status int, answer []byte, err error) {
 	for _, url := range urls {
 		if status, answer, err = t.ask(ctx, client, to, url+path, body); err == nil || ctx.Err() != nil {
 			break
@@ -118,4 +129,16 @@ func (t *Transport) urlsOf(id uint64) []string {
 		return nil
 	}
 	return slices.Clone(t.remotes[id])
+}
+
+// formerURLsOf returns where a peer still listens after its URLs have changed, or nil. A member takes up
+// new URLs only when it restarts. Until then, its raft messages arrive on the old connections.
+func (t *Transport) formerURLsOf(id uint64) []string {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	p := t.peers[id]
+	if p == nil || t.silent(p) {
+		return nil
+	}
+	return p.former
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 )
 
 // TestAskOftenKeepsItsConnection: questions share one handshake, until the peer closes the connection.
@@ -31,5 +32,29 @@ func TestAskOftenKeepsItsConnection(t *testing.T) {
 			return first != "" && first == from()
 		})
 		peer.CloseClientConnections()
+	}
+}
+
+func TestFormerURLIsAskedOnlyUntilThePeerHasMoved(t *testing.T) {
+	nodes := startNodes(t, 2)
+	n, next := nodes[0], freeURLs(t, 1)
+	answers := func(lastHeard time.Duration) bool {
+		n.peers[2].heard.Store(int64(time.Since(epoch) + lastHeard))
+		_, _, err := n.Ask(t.Context(), 2, "/any", nil)
+		return err == nil
+	}
+	n.answeredAs(2, true, n.urlsOf(2)[0])
+	if err := n.UpdatePeer(2, next); err != nil {
+		t.Fatal(err)
+	}
+	if !answers(time.Hour) {
+		t.Error("a peer that still sends messages is not asked at its former URL")
+	}
+	if answers(-time.Hour) {
+		t.Error("a silent peer is asked at its former URL")
+	}
+	n.answeredAs(2, true, next[0])
+	if answers(time.Hour) {
+		t.Error("a peer that has answered at its new URL is asked at its former URL")
 	}
 }

@@ -27,6 +27,7 @@ const (
 // peer is a member that this one dials.
 type peer struct {
 	urls        []string
+	former      []string // where it answered before UpdatePeer; nil once it has answered at urls
 	kind        Kind
 	proven      bool               // it has answered as only Pando does
 	stranger    bool               // it has answered as Pando does not
@@ -130,6 +131,9 @@ func (t *Transport) UpdatePeer(id uint64, urls []string) error {
 	if t.stopped || p == nil {
 		return nil
 	}
+	if p.proven {
+		p.former = p.urls
+	}
 	p.urls, p.proven = urls, false // whoever answers there may be another process
 	t.raft.UpdatePeer(types.ID(id), urls)
 	t.silence()
@@ -165,6 +169,9 @@ func (t *Transport) answeredAs(id uint64, pando bool, url string) {
 			zap.String("member", hex(id)), zap.String("url", url))
 	}
 	p.proven, p.stranger = pando, !pando
+	if pando {
+		p.former = nil
+	}
 }
 
 // lostSight: whoever answers next may be another process.

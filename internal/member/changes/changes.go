@@ -36,7 +36,8 @@ type Etcd3 interface {
 }
 
 // Changes changes the membership of a member's cluster. Any goroutine may call its methods. They
-// return when the member's View shows the change, or after its request timeout.
+// return when the member's View shows the change, or after its request timeout. Only the member's own
+// removal may never show.
 type Changes struct {
 	m     *member.Member
 	peers peer.Network

@@ -119,6 +119,8 @@ func (cs *Changes) handToLeader(ctx context.Context, leader uint64, c change) er
 	switch status := peer.StatusOf(err); {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case err == nil && c.Method == http.MethodDelete && c.ID == cs.m.MemberID():
+		return nil // the leader answers no read of a removed member
 	case err == nil:
 		cs.showChange(ctx)
 		return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -47,9 +48,7 @@ func TestMemberFollowsALeaderThatJoinedWhileItWasAway(t *testing.T) {
 		away := followers[0]
 		away.kill()
 		added := c.add(away)
-		id, err := strconv.ParseUint(leader.idOf(added), 16, 64)
-		inprocess.Must(c.t, err)
-		leader.insist("POST", "/v3/maintenance/transfer-leadership", fmt.Sprintf(`{"targetID":"%d"}`, id), "")
+		leader.insist("POST", "/v3/maintenance/transfer-leadership", fmt.Sprintf(`{"targetID":%q}`, added.v3ID()), "")
 		c.recover(c.members...)
 		if c.awaitLeader(c.members...) != added || c.logged(admitted) == 0 {
 			c.t.Error("the member has not admitted the new member as its leader")
@@ -109,5 +108,50 @@ func TestSafeChanges(t *testing.T) {
 		m.expect("DELETE", members+deadID, "", 410, `{"message":"Member permanently removed: `+deadID+`"}`)
 		m.expect("PUT", members+m.idOf(m), m.record(), 204, "")
 		m.put("a", "2")
+	})
+}
+
+// v3ID returns a member's ID as the v3 API writes it.
+func (m *member) v3ID() string {
+	id, err := strconv.ParseUint(m.idOf(m), 16, 64)
+	inprocess.Must(m.c.t, err)
+	return fmt.Sprint(id)
+}
+
+// All peer URLs change at one follower, the leader's first. The members listen there only after a restart.
+func TestFollowerUpdatesAllPeerURLs(t *testing.T) {
+	runLed(t, 3, func(c *cluster, leader *member, followers []*member) {
+		m, last := followers[0], followers[1]
+		leaderID, ownID, lastID := m.idOf(leader), m.idOf(m), last.v3ID()
+		for _, c.peerPort = range []string{"2831", "2381"} { // the operator corrects a mistake
+			m.expect("PUT", "/v2/members/"+leaderID, leader.record(), 204, "")
+		}
+		c.pass(30)
+		m.expect("PUT", "/v2/members/"+ownID, m.record(), 204, "")
+		update := fmt.Sprintf(`{"ID":%q,"peerURLs":[%q]}`, lastID, last.peerURL())
+		m.expect("POST", "/v3/cluster/member/update", update, 200, last.peerURL())
+		for _, m := range c.members {
+			inprocess.Must(c.t, m.stop())
+			m.bootstrap = c.bootstrap("new")
+		}
+	})
+}
+
+func TestFollowerRemovesItselfAtOnce(t *testing.T) {
+	runLed(t, 5, func(c *cluster, _ *member, followers []*member) {
+		remove := func(m *member, method, target, body string, want int) {
+			status, text, err := m.send(c.election/2, method, target, body)
+			if status != want || strings.Contains(string(text), m.peerURL()) {
+				c.t.Errorf("%s %s: got %d %s, %v", method, target, status, text, err)
+			}
+			c.members = c.without(m)
+			c.pass(3)
+			if !m.ended() {
+				c.t.Errorf("%v still runs", m)
+			}
+		}
+		a, b := followers[0], followers[1]
+		remove(a, "DELETE", "/v2/members/"+a.idOf(a), "", 204)
+		remove(b, "POST", "/v3/cluster/member/remove", fmt.Sprintf(`{"ID":%q}`, b.v3ID()), 200)
 	})
 }
