@@ -154,3 +154,8 @@ func (w watch) next(action, value string) uint64 {
 	}
 	return e.Node.ModifiedIndex
 }
+
+// afterRestart returns a stand-in that has the client URL of the member's next start.
+func (m *member) afterRestart() *member {
+	return &member{c: m.c, name: m.name, ip: m.ip, starts: m.starts + 1}
+}

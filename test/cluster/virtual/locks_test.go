@@ -22,8 +22,7 @@ func (c *cluster) lockClient(members ...*member) *client.Client {
 		endpoints = append(endpoints, m.clientURL())
 	}
 	if len(c.members) == 1 { // the server has another port after a restart
-		restarted := &member{c: c, ip: members[0].ip, starts: members[0].starts + 1}
-		endpoints = append(endpoints, restarted.clientURL())
+		endpoints = append(endpoints, members[0].afterRestart().clientURL())
 	}
 	return clients.Through(&http.Transport{DialContext: c.dial}, endpoints...)
 }
@@ -58,21 +57,25 @@ func (c *cluster) keepsLocks(endpoints []*member, fault func()) error {
 func TestLocksSurviveAHungMinority(t *testing.T) {
 	for size, withLeader := range map[int]bool{5: false, 7: true} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			runLed(t, size, func(c *cluster, leader *member, followers []*member) {
-				order := append(followers, leader)
+			run(t, usual(0), func(c *cluster) {
+				for _, m := range c.founders(size) {
+					m.start()
+					c.pass(0.013) // members that tick at the same instant split their votes far too often
+				}
+				c.recover(c.members...)
+				c.pass(5)
+				leader := c.awaitLeader(c.members...)
+				order := append(c.without(leader), leader)
 				if withLeader {
 					order[0], order[size-1] = leader, order[0]
 				}
-				var outage error // several split votes in a row can outlast a lock
-				err := c.keepsLocks(order, func() {
+				inprocess.Must(c.t, c.keepsLocks(order, func() {
 					c.hang(order[:size/2]...)
 					c.pass(3)
-					_, _, outage = order[size-1].send(time.Second/2, "PUT", "/v2/keys/probe", "")
-				})
-				if err != nil && outage == nil {
-					c.t.Error(err)
-				}
+				}))
+				order[size-1].put("a", "1")
 				c.resume()
+				c.compare()
 			})
 		})
 	}
