@@ -96,3 +96,17 @@ func TestNoKeyExpiresWithoutAQuorum(t *testing.T) {
 		outlast(followers[:1], func(m *member) { m.kill() })
 	})
 }
+
+// The list of recent warnings shows the message after the cluster has recovered, when this advice would be harmful.
+func TestAdviceToForceIsNotInTheMessage(t *testing.T) {
+	runLed(t, 3, func(c *cluster, leader *member, followers []*member) {
+		for _, m := range followers {
+			m.kill()
+		}
+		c.pass(10)
+		advised := c.logs.FilterMessageSnippet("no quorum: ").FilterFieldKey("advice")
+		if advised.Len() == 0 || c.logged("--force-new-cluster") > 0 {
+			c.t.Error("the advice is not in its own field")
+		}
+	})
+}

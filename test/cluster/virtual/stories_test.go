@@ -3,6 +3,7 @@ package virtual
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,8 +22,10 @@ func TestUnknownCandidateIsElected(t *testing.T) {
 		added := c.replace(old, away)
 		a.kill()
 		c.recover(away, added)
-		if c.logs.FilterLoggerName(away.name+".etcdserver").FilterMessageSnippet("--force-new").Len() > 0 {
-			c.t.Error("a member that is behind advises --force-new-cluster")
+		for _, e := range c.logs.FilterLoggerName(away.name + ".etcdserver").All() {
+			if strings.Contains(fmt.Sprint(e.Message, e.ContextMap()), "--force-new") {
+				c.t.Error("a member that is behind advises --force-new-cluster")
+			}
 		}
 		c.compare()
 	})

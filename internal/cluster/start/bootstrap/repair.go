@@ -11,6 +11,7 @@ import (
 	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/host/datadir"
+	"pando/internal/host/logmark"
 	"pando/raft"
 )
 
@@ -62,17 +63,17 @@ func (s *Start) giveWay(ended *repair.Refounded) (*repair.Applicant, error) {
 	if err := s.Journal.RecordRefounding(ended); err != nil {
 		return nil, errors.Join(ended, err)
 	}
+	const abandon = "To abandon that cluster instead, stop its members, and start this server once with --force-new-cluster"
 	dir := s.Config.DataDir
 	if s.Config.Repair && s.noRepair == "" {
-		s.log.Warn(ended.Error() + ". It asks that cluster for a repair, which keeps the writes that it has " +
-			"accepted meanwhile in " + filepath.Join(dir, datadir.SetAside))
+		s.log.Warn(ended.Error()+". It asks that cluster for a repair, which keeps the writes that it has "+
+			"accepted meanwhile in "+filepath.Join(dir, datadir.SetAside), logmark.Advice(abandon))
 		return s.applicant(repair.Empty), nil
 	}
 	return nil, fmt.Errorf("%w. %s has only the writes that it has accepted meanwhile. If its disk is not "+
 		"mounted, mount it. Otherwise move the directory aside, remove the member from that cluster, add "+
-		"it again, and start it with the flags that `member add` prints. %s. To abandon that cluster "+
-		"instead, stop its members, and start this server once with --force-new-cluster",
-		ended, dir, repairAdvice(s.noRepair, "--repair does all that"))
+		"it again, and start it with the flags that `member add` prints. %s. %s",
+		ended, dir, repairAdvice(s.noRepair, "--repair does all that"), abandon)
 }
 
 // checkRepair says why damaged data has to stay where it is.

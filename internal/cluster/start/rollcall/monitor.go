@@ -18,6 +18,7 @@ import (
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/cluster/start/founding"
+	"pando/internal/host/logmark"
 	"pando/internal/host/wait"
 	"pando/raft"
 )
@@ -255,10 +256,11 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a answers) error {
 	unheard := !forced && m.cfg.SelfManaged() && !m.connected && !c.dialled && !a.heard()
 	m.pass(!lostData && !unheard)
 	if c.leaderless && lostData {
-		m.report.warn("this member has run before, and its data is gone: it does not vote, because " +
-			"that could lose acknowledged writes. If its disk is not mounted, mount it. Otherwise start " +
-			"the other members: this member votes again when it has caught up with their leader. Only " +
-			"if too few members have data, start the newest with --force-new-cluster")
+		m.report.warn("this member has run before, and its data is gone: it does not vote, because "+
+			"that could lose acknowledged writes",
+			logmark.Advice("If its disk is not mounted, mount it. Otherwise start the other members: this member "+
+				"votes again when it has caught up with their leader. Only if too few members have data, "+
+				"start the newest with --force-new-cluster"))
 	}
 	answeredAt, unreachable := reach(a)
 	if unreachable || len(answeredAt) > 0 {

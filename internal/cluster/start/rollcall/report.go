@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-	"go.uber.org/zap/zapcore"
 
 	"pando/config"
 	"pando/internal/cluster/peer"
+	"pando/internal/host/logmark"
 	"pando/raft"
 	"pando/store"
 )
@@ -75,13 +75,14 @@ func (r *report) otherCluster(other peer.Reply, self peer.Identity, cfg *config.
 		what = "another founding of this cluster, with another mark"
 	}
 	text := fmt.Sprintf("%s answers as a member of %s, and is ignored: its data is not that in %s", other.At, what, cfg.DataDir)
+	advice := zap.Skip()
 	if self.Blank && hasRunIn(other, cfg) { // the flags do not give the IDs of a restored or grown cluster
-		text += ". This member has run in that cluster. To rejoin it, stop this member, move its directory " +
-			"aside, and start it with --repair"
+		text += ". This member has run in that cluster"
+		advice = logmark.Advice("To rejoin it, stop this member, move its directory aside, and start it with --repair")
 	} else if other.Cluster != self.Cluster && !cfg.SelfManaged() {
 		text += ". New or restored members all need the same --initial-cluster and --initial-cluster-token"
 	}
-	return r.warn(text + " (docs/reference/troubleshooting.md)")
+	return r.warn(text+" (docs/reference/troubleshooting.md)", advice)
 }
 
 // quorum explains why there is no leader, unless most voters have answered. If this member is behind,
@@ -96,7 +97,7 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a answers,
 	}
 	there, needed := len(a.Voters)-len(missing), len(a.Voters)/2+1
 	if len(missing) == 0 || there >= needed || behind {
-		r.setNoQuorum("", zap.InfoLevel)
+		r.setNoQuorum("")
 		return
 	}
 	level := zap.WarnLevel
@@ -113,9 +114,14 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a answers,
 		level, advice = zap.InfoLevel, "Waiting for them to start"
 	}
 	slices.Sort(missing)
-	text := fmt.Sprintf("only %d of %d voting members can be reached, and the cluster needs %d. Missing: %s. %s (docs/clustering.md)",
-		there, len(a.Voters), needed, strings.Join(missing, ", "), advice)
-	r.setNoQuorum(text, level)
+	finding := fmt.Sprintf("only %d of %d voting members can be reached, and the cluster needs %d. Missing: %s",
+		there, len(a.Voters), needed, strings.Join(missing, ", "))
+	advice += " (docs/clustering.md)"
+	text := finding + ". " + advice
+	if text != r.noQuorum {
+		r.log.Log(level, "no quorum: "+finding, logmark.Advice(advice))
+	}
+	r.setNoQuorum(text)
 }
 
 // hasUnlisted reports whether the member has heard of one that its log does not name.
@@ -130,13 +136,10 @@ func hasUnlisted(view *store.View, routes map[uint64][]string) bool {
 
 func (r *report) sawLeader() {
 	r.calmUntil = time.Time{}
-	r.setNoQuorum("", zap.InfoLevel)
+	r.setNoQuorum("")
 }
 
-func (r *report) setNoQuorum(text string, level zapcore.Level) {
+func (r *report) setNoQuorum(text string) {
 	r.member.SetNoQuorum(text)
-	if text != "" && text != r.noQuorum {
-		r.log.Log(level, "no quorum: "+text)
-	}
 	r.noQuorum = text
 }
