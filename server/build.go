@@ -245,9 +245,7 @@ func (p *parts) connect() error {
 	p.core = core{p.member, changes.New(p.member, p.peers, p.etcds)}
 	p.gate = v3gate.New(p.life, p.member, p.links, p.peers)
 	p.rollCall = rollcall.New(p.begin, p.core, p.links, p.peerClient(p.cfg), p.log)
-	p.lookout = &rollcall.Lookout{
-		Start: p.begin, Member: p.core, Calls: p.links.Strangers(), Client: p.peerClient(p.cfg), Log: p.log,
-	}
+	p.lookout = rollcall.NewLookout(p.begin, p.core, p.links.Strangers(), p.peerClient(p.cfg), p.log)
 	if !p.begin.Isolated() {
 		p.links.Connect()
 	}

@@ -143,6 +143,7 @@ func (p *parts) beforeKeys(ctx context.Context, record *housekeeping.Record) err
 	if m.Alone() {
 		record.Publish(ctx)
 		p.gate.SettleVersion()
+		p.lookout.Listen(ctx, m.RequestTimeout()/2) // no waiting request times out
 		return nil
 	}
 	if !m.Compat.Migrating() {

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -29,6 +31,9 @@ type loss struct {
 	began    time.Time     // the victim's last start
 	launched chan struct{} // closed when that start has returned, which can take as long as a join
 	refusal  error         // the result of that start
+
+	rivals      sync.WaitGroup // see contend
+	servedEmpty atomic.Bool    // the victim has let a rival create the last key again
 }
 
 func playLoss(c *cluster, from origin, k cell) {
@@ -43,6 +48,7 @@ func playLoss(c *cluster, from origin, k cell) {
 	}
 	l.emptyDisk()
 	l.meet()
+	defer l.rivals.Wait()
 	defer func() { <-l.launched }()
 	l.launch()
 	if k.meets != everybody {
@@ -57,6 +63,10 @@ func playLoss(c *cluster, from origin, k cell) {
 	l.victim.awaitVote()
 	inprocess.Must(c.t, l.holder.kill())
 	c.recover(l.victim, l.stale)
+	l.rivals.Wait()
+	if l.servedEmpty.Load() != k.unwarned() {
+		c.t.Errorf("served an empty tree: %t; listed as an exception: %t", l.servedEmpty.Load(), k.unwarned())
+	}
 }
 
 // emptyDisk lets the stale member miss a write, and then empties the victim's disk.
@@ -110,10 +120,24 @@ func (l *loss) meet() {
 
 func (l *loss) launch() {
 	l.began, l.launched = time.Now(), make(chan struct{})
+	next := l.victim.afterRestart()
+	l.rivals.Go(func() { l.contend(next) })
 	go func() {
 		defer close(l.launched)
 		l.refusal = l.victim.tryStart()
 	}()
+}
+
+// contend treats the last key as a held lock, and keeps trying to take it while a member starts.
+func (l *loss) contend(m *member) {
+	for end := time.Now().Add(2 * l.election); time.Now().Before(end); l.pass(0.05) {
+		status, _, _ := m.send(l.election, "PUT", "/v2/keys"+l.lastKey+"?prevExist=false", "")
+		if status == http.StatusCreated {
+			l.servedEmpty.Store(true)
+			m.expect("DELETE", "/v2/keys"+l.lastKey, "", http.StatusOK, "") // or the member would seem to have caught up
+			return
+		}
+	}
 }
 
 func (l *loss) runs() bool { return wait.Closed(l.launched) && l.refusal == nil && !l.victim.ended() }
@@ -168,8 +192,8 @@ func (l *loss) catchesUp() bool {
 		switch status := l.readLastKey(l.victim); {
 		case status == http.StatusOK:
 			return true
-		case status == http.StatusNotFound && l.cell.beginsAlone() && time.Now().Before(warned):
-		case status == http.StatusNotFound && l.cell.beginsAlone() && l.selfManaged: // --init never gives way
+		case status == http.StatusNotFound && l.cell.unwarned() && time.Now().Before(warned):
+		case status == http.StatusNotFound && l.cell.unwarned() && l.cell.changesID(): // it never gives way
 			return false
 		case status == http.StatusNotFound:
 			l.t.Fatalf("%v still denies the acknowledged key %s", l.victim, l.lastKey)
@@ -231,6 +255,7 @@ func (l *loss) followAdvice() string {
 		{"cannot fetch cluster info from peer urls", nil}, // the peers run now
 		{"Get a new token", []func(){join}},
 		{"directory aside, and start it with --join", []func(){moveAside, join}},
+		{"aside, list all members in --initial-cluster", []func(){moveAside, join, repair}},
 		{"aside, and start it with --repair", []func(){moveAside, repair}},
 		{"--repair and an --initial-cluster", []func(){join, repair}},
 		{"--repair", []func(){repair}},

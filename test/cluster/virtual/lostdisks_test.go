@@ -48,17 +48,20 @@ func (k cell) String() string {
 	return fmt.Sprintf("%s,%s,%s,restarts=%t", k.emptied, k.flags, k.meets, k.restarts)
 }
 
-// beginsAlone reports whether the member's flags ask for a new cluster of one. Only such cells are exceptions
-// to guarantee 1 in docs/reference/guarantees.md.
+// beginsAlone reports whether the member's flags ask for a new cluster of one.
 func (k cell) beginsAlone() bool {
 	single := slices.Contains([]string{"grown", "restored-and-grown", "init"}, k.origin)
 	return single && k.emptied != "later" && k.flags != "existing"
 }
 
+// changesID reports whether such a member's new cluster has another ID than its old cluster.
+func (k cell) changesID() bool { return k.origin != "grown" }
+
 // unwarned reports whether such a member cannot learn of its old cluster from the peers that it meets at first.
+// Exactly these cells serve an empty tree. They are the exceptions to guarantee 1 in docs/reference/guarantees.md.
 func (k cell) unwarned() bool {
 	uncalled := k.meets == nobody || k.meets == onlyDials
-	unconfirmed := k.meets == onlyDialled && k.origin == "restored-and-grown" // the cluster ID differs
+	unconfirmed := k.meets == onlyDialled && k.changesID()
 	return k.beginsAlone() && (uncalled || unconfirmed || k.origin == "init")
 }
 
@@ -83,13 +86,16 @@ func TestLostDisks(t *testing.T) {
 	}
 }
 
-// The sample may miss the cells in which 1.5.0 lost writes.
+// The sample may miss the cells in which 1.5.0 or 1.6.0 lost writes.
 func TestKnownLossesOfDisks(t *testing.T) {
 	for _, k := range []cell{
 		{"founders", "later", "existing", onlyDials, false},
 		{"grown", "leader", "old-flags", everybody, false},
 		{"grown", "leader", "repair", nobody, false},
 		{"grown", "first", "existing", stalePeer, true},
+		{"grown", "first", "old-flags", onlyDialled, false},
+		{"restored-and-grown", "first", "repair", everybody, false},
+		{"restored-and-grown", "first", "old-flags", nobody, false},
 	} {
 		from := origins[slices.IndexFunc(origins, func(o origin) bool { return o.name == k.origin })]
 		t.Run(k.String(), func(t *testing.T) {

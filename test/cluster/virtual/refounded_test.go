@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/backup"
 	"pando/internal/host/datadir"
@@ -63,16 +64,99 @@ func TestRefoundedServerKeepsItsWritesAside(t *testing.T) {
 	})
 }
 
+// standsItsGround starts members of the earlier cluster. The server has to keep its keys, and to report them.
+func (m *member) standsItsGround(leftovers ...*member) {
+	m.c.t.Helper()
+	m.c.heal(leftovers...)
+	m.c.pass(5)
+	m.holds("meanwhile", "accepted")
+	m.insist("GET", "/ui/cluster.json", "", "An earlier cluster still takes m1")
+}
+
 func TestRefoundedServerCanAbandonItsCluster(t *testing.T) {
 	runRefounded(t, func(c *cluster, first *member, others []*member) {
 		others[0].start()
 		first.givesWay()
+		for _, flag := range []string{"--force-new-cluster", "--force-new-cluster", "--repair=false", "--repair"} {
+			first.start(flag)
+			first.standsItsGround(others...)
+			inprocess.Must(c.t, first.stop())
+		}
+
+		c.note("the decision does not cover the next founding")
+		inprocess.Must(c.t, os.RemoveAll(datadir.InMember(first.dir)))
+		first.start()
+		first.givesWay()
+	})
+}
+
+func TestForcedFoundingOutlastsARestart(t *testing.T) {
+	runRefounded(t, func(c *cluster, first *member, others []*member) {
+		first.loseDisk()
 		first.start("--force-new-cluster")
-		first.holds("meanwhile", "accepted")
+		first.put("meanwhile", "accepted")
 		inprocess.Must(c.t, first.stop())
 		first.start()
-		first.holds("meanwhile", "accepted")
+		first.standsItsGround(others...)
 	})
+}
+
+func TestAbandonedClusterStopsNoServerWithANewToken(t *testing.T) {
+	for _, flag := range []string{"--repair=false", "--repair"} {
+		runRefounded(t, func(c *cluster, first *member, others []*member) {
+			first.loseDisk()
+			first.bootstrap = append(first.bootstrap, "--initial-cluster-token", "new", flag)
+			first.start()
+			first.put("meanwhile", "accepted")
+			first.standsItsGround(others[0])
+			inprocess.Must(c.t, first.kill())
+			first.start()
+			first.standsItsGround(others...)
+		})
+	}
+}
+
+// The founder cannot ask one caller for its members, but learns of its cluster from the other caller in time.
+func TestFounderListensPastASilentCaller(t *testing.T) {
+	run(t, usual(0), func(c *cluster) {
+		beginFromBackup(1)(c, func() {})
+		first, silent, late := c.members[0], c.members[1], c.members[2]
+		first.loseDisk()
+		inprocess.Must(c.t, late.kill())
+		c.network.Firewall(first.ip, silent.ip)
+		first.start()
+		c.pass(0.4)
+		late.start()
+		first.givesWay()
+	})
+}
+
+func TestFirstRequestOfASingleServerWaitsBriefly(t *testing.T) {
+	const atOnce = 100 * time.Millisecond
+	for name, k := range map[string]struct {
+		ip    string
+		flags []string
+		limit time.Duration
+	}{
+		"reachable by peers":      {"127.0.1.1", nil, time.Second},
+		"a short request timeout": {"127.0.1.1", []string{"--request-timeout", "500ms"}, time.Second},
+		"on localhost":            {"127.0.0.1", nil, atOnce},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, usual(0), func(c *cluster) {
+				m := c.newMember()
+				m.ip = k.ip
+				for _, limit := range []time.Duration{k.limit, atOnce} { // a restart does not wait
+					m.start(k.flags...)
+					status, text, err := m.send(limit, "POST", kept("queue"), "")
+					if status != 201 {
+						c.t.Errorf("start %d: got %d %s, %v", m.starts, status, text, err)
+					}
+					inprocess.Must(c.t, m.stop())
+				}
+			})
+		})
+	}
 }
 
 func TestAbandonedClusterStopsNoEstablishedServer(t *testing.T) {
@@ -93,10 +177,7 @@ func TestAbandonedClusterStopsNoEstablishedServer(t *testing.T) {
 			runRefounded(t, func(c *cluster, first *member, others []*member) {
 				use(first)
 				first.start("--repair")
-				c.heal(others...)
-				c.pass(5)
-				first.holds("meanwhile", "accepted")
-				first.insist("GET", "/ui/cluster.json", "", "An earlier cluster still takes m1")
+				first.standsItsGround(others...)
 			})
 		})
 	}

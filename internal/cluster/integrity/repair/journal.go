@@ -42,6 +42,9 @@ type Notes struct {
 	Blank     string   `json:"blank,omitempty"`
 	FoundedOn []string `json:"foundedOn,omitempty"`
 
+	// Kept is the founding mark of a cluster that the operator has chosen over an earlier cluster.
+	Kept string `json:"kept,omitempty"`
+
 	// Place is set from the leader's consent until the member has caught up.
 	Place  *peer.Place `json:"place,omitempty"`
 	Cause  Cause       `json:"cause,omitempty"`

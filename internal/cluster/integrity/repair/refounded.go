@@ -34,3 +34,11 @@ func (j *Journal) RecordedRefounding() *Refounded {
 	}
 	return &Refounded{members[0]}
 }
+
+// KeepFounding durably records that the cluster with this mark must not give way to an earlier cluster.
+func (j *Journal) KeepFounding(mark string) error {
+	return j.update(func(n *Notes) { n.Kept = mark })
+}
+
+// KeepsFounding reports whether KeepFounding has recorded this mark.
+func (j *Journal) KeepsFounding(mark string) bool { return mark != "" && j.Notes().Kept == mark }

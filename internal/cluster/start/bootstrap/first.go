@@ -37,7 +37,7 @@ func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err 
 	} else {
 		s.log.Info("joining cluster " + raft.FormatID(boot.ClusterID))
 	}
-	return boot, s.Mark.Reset(len(boot.Members) == 1)
+	return boot, s.Mark.Reset(len(boot.Members) == 1 && !s.Config.ForceNewCluster)
 }
 
 // byPlace takes the IDs from a repair or a join. Without either, --init makes random ones.

@@ -32,13 +32,17 @@ func (s *Start) forceOnce() {
 	}
 }
 
-// noteForce durably records whether this start had the flag. The data directory is locked.
+// noteForce durably records whether this start had the flag. The flag also ends the probation of a
+// lone founder for good. The data directory is locked.
 func (s *Start) noteForce() {
 	var err error
 	if file := s.Journal.StateFile(datadir.Forced); s.forceFlag {
 		err = file.Write("")
 	} else {
 		err = file.Remove()
+	}
+	if err == nil && s.forceFlag && s.Mark.OnProbation() {
+		err = s.Journal.KeepFounding(s.Mark.String())
 	}
 	if err != nil {
 		s.log.Warn("cannot record whether this start had --force-new-cluster", zap.Error(err))

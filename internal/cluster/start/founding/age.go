@@ -23,16 +23,19 @@ var timeEncoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 // fresh returns a new mark.
 func (m *Mark) fresh() string {
 	mark := rand.Text()[:randomLength]
-	if m.foundedAlone.IsZero() {
+	if !m.FoundedAlone() {
 		return mark
 	}
 	return mark + timeEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, uint32(host.Now().Unix())))
 }
 
+// FoundedAlone reports whether this process has founded a cluster of one member.
+func (m *Mark) FoundedAlone() bool { return !m.foundedAlone.IsZero() }
+
 // OnProbation reports whether a single member has founded this cluster on an empty directory, less
 // than an hour ago. The founding process does not depend on the wall clock for that.
 func (m *Mark) OnProbation() bool {
-	if !m.foundedAlone.IsZero() {
+	if m.FoundedAlone() {
 		return time.Since(m.foundedAlone) < probation
 	}
 	mark := m.String()

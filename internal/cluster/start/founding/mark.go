@@ -77,7 +77,7 @@ func (m *Mark) String() string { return m.value.Load().(string) }
 func (m *Mark) Blank() bool { return m.blank.Load() }
 
 // Reset durably forgets the mark, and makes the directory blank. It comes before a new log is made.
-// alone says that the log founds a cluster of one member.
+// alone says that the log founds a cluster of one member, which is then on probation.
 func (m *Mark) Reset(alone bool) error {
 	if alone {
 		m.foundedAlone = time.Now()

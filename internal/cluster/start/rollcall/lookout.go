@@ -2,8 +2,10 @@ package rollcall
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +16,8 @@ import (
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/host/logmark"
+	"pando/internal/host/netaddr"
 	"pando/internal/host/wait"
 )
 
@@ -23,52 +27,135 @@ const (
 	establishedEntries = 1000
 	// callerMemory is how long a call of the earlier cluster is reported. Its members call every second.
 	callerMemory = 15 * time.Second
+	// listenTime is how long a lone founder waits for a call before it first serves. A running peer
+	// dials ten times a second. With the rest of the start, a request waits for less than a second.
+	listenTime = 800 * time.Millisecond
+	// maxInquiries is how many callers are checked within one unknownPause.
+	maxInquiries = 4
 )
 
 // Lookout detects that a single server was a member of an earlier cluster. That
 // happens when the first member of a grown cluster loses its disk, because its flags name only itself.
 // Such a server has no peers to ask, and learns of that cluster only from the calls that it refuses.
+//
+// The caller may also be a leftover of a cluster that was abandoned. So what follows from a call
+// depends on how far the server has come:
+//
+//   - While the server listens at its first start, it gives way to any earlier cluster.
+//   - Once it has served, it gives way only to a cluster with its own ID.
+//   - Once it is established, it only warns.
 type Lookout struct {
-	Start  *bootstrap.Start
-	Member Member
-	Calls  <-chan peer.Stranger
-	Client peer.Client
-	Log    *zap.Logger
+	start  *bootstrap.Start
+	member Member
+	calls  <-chan peer.Stranger
+	client peer.Client
+	log    *zap.Logger
 
-	last atomic.Pointer[claim]
+	listened chan struct{} // unbuffered and never closed: Listen sends, and Run receives
+	last     atomic.Pointer[claim]
+	seldom   rate.Sometimes
 }
 
 // claim is a call from a member of the earlier cluster.
 type claim struct {
-	from string
-	at   time.Time
+	from   peer.Member
+	sameID bool // that cluster has the ID of this server's cluster
+	at     time.Time
 }
 
-// Run returns a *repair.Refounded if the server has to give way, and nil when ctx ends. A server that has
-// long been in use only warns, because the caller may be a leftover of a cluster that was abandoned.
-func (l *Lookout) Run(ctx context.Context) error {
-	seldom := rate.Sometimes{Interval: repeatAfter}
-	for running := wait.For(ctx, l.Member.Replayed()); running; running = wait.Sleep(ctx, unknownPause) {
-		var caller peer.Stranger
+// NewLookout returns the Lookout of a member whose log is open. calls are those that the member refuses.
+func NewLookout(start *bootstrap.Start, member Member, calls <-chan peer.Stranger, client peer.Client, log *zap.Logger) *Lookout {
+	return &Lookout{
+		start: start, member: member, calls: calls, client: client, log: log,
+		listened: make(chan struct{}), seldom: rate.Sometimes{Interval: repeatAfter},
+	}
+}
+
+// Listen gives an earlier cluster the time to call, up to limit. It comes before a single server
+// serves keys. If the server has to give way, Listen returns only when ctx ends.
+func (l *Lookout) Listen(ctx context.Context, limit time.Duration) {
+	if l.listensFirst() && wait.Sleep(ctx, min(listenTime, limit)) {
 		select {
-		case caller = <-l.Calls:
+		case l.listened <- struct{}{}:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// listensFirst is false for a server on localhost, so that a start without flags is not delayed.
+func (l *Lookout) listensFirst() bool {
+	mayHavePeers := slices.ContainsFunc(netaddr.Hosts(l.start.Config.AdvertisePeer), func(host string) bool {
+		return !strings.EqualFold(host, "localhost") && host != "127.0.0.1" && host != "::1"
+	})
+	return mayHavePeers && l.start.Mark.FoundedAlone() && !l.established()
+}
+
+// Run returns a *repair.Refounded if the server has to give way, and nil when ctx ends.
+func (l *Lookout) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	claims := make(chan claim) // never closed
+	var screening sync.WaitGroup
+	defer screening.Wait()
+	defer cancel()
+	screening.Go(func() { l.screen(ctx, claims) })
+
+	listening := l.listensFirst()
+	for {
+		select {
+		case <-l.listened:
+			listening = false
+		case c := <-claims:
+			if listening || (c.sameID && !l.established()) {
+				return &repair.Refounded{Caller: c.from}
+			}
+			l.report(c)
 		case <-ctx.Done():
 			return nil
 		}
-		earlier := l.servesAlone() && l.isFromEarlierCluster(ctx, caller)
-		if !earlier || !l.servesAlone() { // the caller may have been added while it was asked
+	}
+}
+
+// screen passes on the calls that come from an earlier cluster, until ctx ends. It checks callers
+// concurrently, because a caller that does not respond would otherwise use up the listenTime.
+func (l *Lookout) screen(ctx context.Context, claims chan<- claim) {
+	var inquiries sync.WaitGroup
+	defer inquiries.Wait()
+	recent := map[uint64]time.Time{}
+	for wait.For(ctx, l.member.Replayed()) {
+		var caller peer.Stranger
+		select {
+		case caller = <-l.calls:
+		case <-ctx.Done():
+			return
+		}
+		maps.DeleteFunc(recent, func(_ uint64, at time.Time) bool { return time.Since(at) >= unknownPause })
+		_, checked := recent[caller.ID]
+		if checked || len(recent) == maxInquiries || !l.servesAlone() {
 			continue
 		}
-		if l.givesWay() {
-			return &repair.Refounded{Caller: caller.Member}
-		}
-		l.last.Store(&claim{strings.Join(caller.PeerURLs, ","), time.Now()})
-		seldom.Do(func() {
-			l.Log.Warn("a member of an earlier cluster at " + l.EarlierCluster() + " takes this server for its peer. " +
-				"This server keeps serving its own keys (docs/reference/troubleshooting.md#two-clusters)")
+		recent[caller.ID] = time.Now()
+		inquiries.Go(func() {
+			earlier, sameID := l.isFromEarlierCluster(ctx, caller)
+			if !earlier || !l.servesAlone() { // the caller may have been added while it was asked
+				return
+			}
+			select {
+			case claims <- claim{caller.Member, sameID, time.Now()}:
+			case <-ctx.Done():
+			}
 		})
 	}
-	return nil
+}
+
+// report shows a claim in the log and in the member's status.
+func (l *Lookout) report(c claim) {
+	l.last.Store(&c)
+	l.seldom.Do(func() {
+		l.log.Warn("a member of an earlier cluster at "+l.EarlierCluster()+" takes this server for its peer. "+
+			"This server keeps serving its own keys (docs/reference/troubleshooting.md#two-clusters)",
+			logmark.Advice("If that cluster was abandoned, stop its members. To rejoin it instead, stop this server, move "+
+				"its directory aside, list all members in --initial-cluster, and add --initial-cluster-state existing and --repair"))
+	})
 }
 
 // EarlierCluster returns the peer URLs of a member of the earlier cluster that still calls, or "". Any
@@ -78,29 +165,34 @@ func (l *Lookout) EarlierCluster() string {
 	if last == nil || time.Since(last.at) > callerMemory {
 		return ""
 	}
-	return last.from
+	return strings.Join(last.from.PeerURLs, ",")
 }
 
 // servesAlone is false for a blank member, whose log may name its peers once it has caught up.
-func (l *Lookout) servesAlone() bool { return l.Member.Alone() && !l.Start.Mark.Blank() }
+func (l *Lookout) servesAlone() bool { return l.member.Alone() && !l.start.Mark.Blank() }
 
-func (l *Lookout) givesWay() bool {
-	return l.Start.Mark.OnProbation() && l.Start.LastEntry < establishedEntries && l.Start.MayHaveLostData()
+// established reports whether the server has long been in use, or the operator has chosen its cluster.
+func (l *Lookout) established() bool {
+	s := l.start
+	longInUse := !s.Mark.OnProbation() || s.LastEntry >= establishedEntries
+	return longInUse || !s.MayHaveLostData() || s.Journal.KeepsFounding(s.Mark.String())
 }
 
 // isFromEarlierCluster reports whether the caller's cluster has had this server as a member. Another mark
 // under the same cluster ID shows that. But a cluster with etcd has no mark, and a restored cluster
 // has another ID, so any other caller is asked for its members.
-func (l *Lookout) isFromEarlierCluster(ctx context.Context, caller peer.Stranger) bool {
+func (l *Lookout) isFromEarlierCluster(ctx context.Context, caller peer.Stranger) (earlier, sameID bool) {
 	if caller.OtherFounding {
-		return len(caller.PeerURLs) > 0
+		return len(caller.PeerURLs) > 0, true
 	}
 	// A list with a member that this server has removed is from its own past, as after --force-new-cluster.
-	removed := func(m peer.Member) bool { return l.Member.View().Removed(m.ID) }
-	replies := l.Client.GreetAll(ctx, greetTimeout, caller.PeerURLs, peer.Greeting{})
-	return slices.ContainsFunc(replies, func(r peer.Reply) bool {
-		return len(r.Members) > 1 && !slices.ContainsFunc(r.Members, removed) && hasRunIn(r, l.Start.Config)
-	})
+	removed := func(m peer.Member) bool { return l.member.View().Removed(m.ID) }
+	for _, r := range l.client.GreetAll(ctx, greetTimeout, caller.PeerURLs, peer.Greeting{}) {
+		if len(r.Members) > 1 && !slices.ContainsFunc(r.Members, removed) && hasRunIn(r, l.start.Config) {
+			return true, r.Cluster == l.member.Status().ClusterID
+		}
+	}
+	return false, false
 }
 
 // hasRunIn reports whether a reply lists a member that has run under this member's name and peer URLs.
