@@ -139,6 +139,9 @@ func vacantAddresses(err error) (addresses []string) {
 // advise says what to do about an error, or returns "".
 func (s *session) advise(cmd *command, err error) string {
 	if vacantAddresses(err) != nil {
+		if cmd != nil && cmd.name == "migrate check" {
+			return "Give --endpoints URL. If etcd no longer starts, give its --data-dir instead."
+		}
 		return "Start one, or give --endpoints URL."
 	}
 	if file, ok := errors.AsType[*fs.PathError](err); ok {

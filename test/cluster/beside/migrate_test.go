@@ -35,6 +35,7 @@ func TestMoveBeginsAtTheMemberThatIsDown(t *testing.T) {
 	c.Stop()
 	g.put(a, "k", "1")
 	run(t, 0, "migrate check --endpoints "+a.Endpoint, "can move live", "Next: start pando on "+c.Name+" ")
+	run(t, 2, "migrate check --endpoints "+c.Endpoint, "give its --data-dir")
 	start(c, g.pando)
 	g.exchange(b, g.pando)
 	g.agree()
