@@ -108,7 +108,7 @@ func (h *handler) reportRoutes(handle register) {
 	}
 	if h.Cluster != nil {
 		handle(historyRoute, "history", h.orMessage(h.serveHistory), onlyGet)
-		handle(topRoute, "history", h.orMessage(h.serveTop), onlyGet)
+		handle(topRoute, "history", h.orMessage(h.serveTop), onlyGet, h.earlyWarnings)
 	}
 }
 
