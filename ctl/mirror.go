@@ -219,7 +219,7 @@ func (m *mirroring) tell(index uint64) {
 
 // pauseAfter waits a moment after a failure that may pass. An error means that trying again is of no use.
 func pauseAfter(ctx context.Context, err error) error {
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status < 500 && refused.Code != client.CodeCleared {
+	if client.IsRefusal(err) && !client.IsCode(err, client.CodeCleared) {
 		return err
 	}
 	wait.Sleep(ctx, 200*time.Millisecond)

@@ -83,7 +83,7 @@ func (s *session) explainFailure(ctx context.Context, cmd *command, f *failure) 
 	if hasPrefix {
 		prefix = errorPrefix
 	}
-	failed := output.Failure{Error: text, UnknownOutcome: s.doubted.Load() && !v3conn.Refused(err)}
+	failed := output.Failure{Error: text, UnknownOutcome: s.doubted.Load() && !client.IsRefusal(err)}
 	if v3conn.Unavailable(err) {
 		failed.Error = s.describe(err)
 	}

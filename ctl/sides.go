@@ -38,7 +38,7 @@ func (s *side) checkIndex(ctx context.Context) error {
 	switch refused, _ := errors.AsType[*client.Error](err); {
 	case err == nil:
 		index = r.Index
-	case !v3conn.Refused(err):
+	case !client.IsRefusal(err):
 		return err
 	case keyspace.IsMissing(err):
 		index = refused.Index

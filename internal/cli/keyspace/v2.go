@@ -8,6 +8,7 @@ import (
 	"io"
 	"iter"
 	"net"
+	"os"
 	"path"
 	"sync"
 	"time"
@@ -172,10 +173,11 @@ func (v *V2) write(ctx context.Context, w Write) error {
 
 const pauseAfterCut = 100 * time.Millisecond
 
-// wasCut reports whether an answer had begun and broke off, as at a balancer that ends idle connections.
+// wasCut reports whether an answer had begun, and then broke off or fell silent, as behind a balancer.
 func wasCut(err error) bool {
 	return !errors.As(err, new(*client.UnavailableError)) &&
-		(errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError)))
+		(errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+			errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, new(*net.OpError)))
 }
 
 // Follow implements Space. With Strict it ends when no server answers, as etcd's client does.

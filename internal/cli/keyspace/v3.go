@@ -233,7 +233,7 @@ func (v *V3) Set(ctx context.Context, key, value string, o client.SetOptions) (*
 	}
 	c := condition{key, o.Exist, o.PrevValue, o.PrevIndex}
 	event, err := v.change(ctx, c, putOp(put))
-	if v3conn.Refused(err) && put.Lease != 0 {
+	if client.IsRefusal(err) && put.Lease != 0 {
 		_, _ = v.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: put.Lease}) // or it expires
 	}
 	if err != nil {

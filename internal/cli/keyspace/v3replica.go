@@ -159,7 +159,7 @@ func (r *v3Replica) follow(ctx context.Context, id int64, lease *trackedLease) e
 func (r *v3Replica) end(ctx context.Context, id int64, lease *trackedLease) error {
 	if lease.isCopy {
 		_, err := r.to.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: id})
-		if err != nil && !v3conn.Refused(err) { // a refused one expires
+		if err != nil && !client.IsRefusal(err) { // a refused one expires
 			return err
 		}
 	}

@@ -20,6 +20,10 @@ import (
 const (
 	firstPause = 100 * time.Millisecond
 	maxPause   = 2 * time.Second
+	// maxSilence is how long a watch's stream may deliver nothing before it is replaced.
+	maxSilence = 40 * time.Second
+	// allWatches is the watch ID of the response to a request for progress.
+	allWatches = -1
 	// maxNameBytes bounds the names that a watch remembers to tell deletions after a gap. Each
 	// counts with nameOverhead.
 	maxNameBytes = 16 << 20
@@ -67,7 +71,7 @@ func (v *V3) Follow(ctx context.Context, key string, o FollowOptions, tell func(
 			return context.Cause(ctx)
 		case err == nil:
 			continue
-		case v3conn.Refused(err), o.GiveUp > 0 && time.Since(f.reached) > o.GiveUp,
+		case client.IsRefusal(err), o.GiveUp > 0 && time.Since(f.reached) > o.GiveUp,
 			o.Strict && f.latest == 0: // it has never begun
 			return err
 		case f.reached != reached:
@@ -147,17 +151,20 @@ func (f *follower) stream(ctx context.Context, s span) (compacted int64, err err
 	}}
 	_ = stream.Send(&pb.WatchRequest{RequestUnion: create}) // Recv has the reason for a failure
 	for repeated, watching := f.told, false; ; watching = true {
-		r, err := stream.Recv()
+		r, err := awaitResponse(stream, cancel)
 		if watching {
 			f.reached = time.Now()
 		}
 		switch {
+		case err != nil && ctx.Err() != nil && watching: // a server may ignore the request for progress
+			return 0, nil
 		case err != nil: // the next read says whether it is for good
 			return 0, fmt.Errorf("the watch has ended: %v", v3conn.StreamError(err))
 		case r.CompactRevision != 0:
 			return r.CompactRevision, nil
 		case r.Canceled:
 			return 0, fmt.Errorf("the server has cancelled the watch: %s", r.CancelReason)
+		case r.WatchId == allWatches: // older etcds send this revision ahead of its events
 		case len(r.Events) == 0 && !r.Created && f.told == 0: // a report of progress
 			f.next = max(f.next, r.Header.GetRevision()+1)
 		}
@@ -166,6 +173,24 @@ func (f *follower) stream(ctx context.Context, s span) (compacted int64, err err
 			return 0, err
 		}
 	}
+}
+
+// awaitResponse asks a quiet stream for a sign of life, and cancels a stream that stays silent. gRPC's
+// pings are not enough, because a gateway answers them in the place of a hung member.
+func awaitResponse(stream pb.Watch_WatchClient, cancel func()) (*pb.WatchResponse, error) {
+	asked := make(chan struct{})
+	ask := time.AfterFunc(maxSilence/2, func() {
+		defer close(asked)
+		progress := &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}
+		_ = stream.Send(&pb.WatchRequest{RequestUnion: progress}) // Recv has the reason for a failure
+	})
+	giveUp := time.AfterFunc(maxSilence, cancel)
+	defer giveUp.Stop()
+	r, err := stream.Recv()
+	if !ask.Stop() {
+		<-asked
+	}
+	return r, err
 }
 
 // receive tells the events of one response. A revision that was cut off between two fragments comes

@@ -90,7 +90,7 @@ func (w *writer) send(ctx context.Context, batch []Write) error {
 			_ = w.o.finish(one, nil) // only counts
 		}
 		return nil
-	case !v3conn.Refused(err):
+	case !client.IsRefusal(err):
 		return err
 	case len(batch) == 1:
 		return w.o.finish(batch[0], err)

@@ -109,9 +109,6 @@ func Unavailable(err error) bool {
 	return ok
 }
 
-// Refused is client.IsRefusal.
-func Refused(err error) bool { return client.IsRefusal(err) }
-
 // TooLarge reports whether a smaller request, or one for a smaller answer, may succeed.
 func TooLarge(err error) bool {
 	r, ok := errors.AsType[*refusal](err)
