@@ -51,7 +51,7 @@
 //	client.go        the HTTP clients for those
 //	conn.go          connections with deadlines; body.go limits request bodies that stall
 //	receiver.go      passes incoming messages to the Handler
-//	decode.go        decodes a message; check.go refuses those that would harm raft
+//	check.go         refuses messages that would harm raft
 //	etcd3.go         peers that run etcd 3
 //	version.go       which versions may talk to each other
 //	goodbye.go       tells a stop from a crash

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // listenBuffer is the memory of a presence connection, in bytes. Larger messages get theirs.
@@ -53,7 +54,7 @@ func readNext(in *bufio.Reader) (*raftpb.Message, error) {
 		if err != nil {
 			return nil, err
 		}
-		m, err := decode(bytes.Clone(all[4:]))
+		m, err := decode(all[4:])
 		_, _ = in.Discard(len(all)) // it is buffered
 		return m, err
 	}
@@ -62,7 +63,13 @@ func readNext(in *bufio.Reader) (*raftpb.Message, error) {
 	if _, err := io.CopyN(&data, in, int64(size)); err != nil {
 		return nil, err
 	}
-	return whole(data.Bytes()) // which does not keep what the buffer has too much
+	return decode(data.Bytes())
+}
+
+// decode returns a message that shares no memory with data.
+func decode(data []byte) (*raftpb.Message, error) {
+	m := new(raftpb.Message)
+	return m, proto.Unmarshal(data, m)
 }
 
 // silent reports whether the peer has said nothing for so long that its connections may be dead.
