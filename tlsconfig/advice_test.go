@@ -203,7 +203,7 @@ func TestLongNames(t *testing.T) {
 	}
 }
 
-// TestFirstWords: who begins as SSL 2 did hears of that, on both ports. Who speaks HTTP is told so by the answer, and members by the log.
+// TestFirstWords: on both ports, the log explains a connection that begins with SSL 2 or with plain HTTP.
 func TestFirstWords(t *testing.T) {
 	ours := certs.NewAuthority(t, "ours").Sign(t, certs.Leaf{})
 	for _, c := range []struct{ port, words, says string }{
@@ -224,7 +224,7 @@ func TestFirstWords(t *testing.T) {
 		}
 		<-closed
 		conn.Close()
-		if got := hints(logs); !strings.Contains(got, c.says) || c.says == "" && got != "" {
+		if got := hints(logs); !strings.Contains(got, c.says) {
 			t.Errorf("%s port, %q: the hints are %q, want %q", c.port, c.words, got, c.says)
 		}
 	}

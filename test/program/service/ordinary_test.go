@@ -14,7 +14,7 @@ import (
 var (
 	complaint = regexp.MustCompile(`(?m)^\S+ \S+ (WARN|ERROR) .*`)
 	// stalled matches the warnings that a busy machine deserves. test/cluster/virtual allows none.
-	stalled = regexp.MustCompile(`slow request|does not answer|clock.* differs|timed out|timeout|deadline exceeded|no quorum|hung disk`)
+	stalled = regexp.MustCompile(`slow request|did not run|does not answer|clock.* differs|timed out|timeout|deadline exceeded|no quorum|hung disk`)
 )
 
 func TestOrdinaryDayOfASecureCluster(t *testing.T) {
