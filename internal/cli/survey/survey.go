@@ -31,6 +31,8 @@ type surveyor struct {
 	http *http.Client
 	// claimed has the members that are visited already, as identity.Server without a start time.
 	claimed sync.Map
+	// ended returns why the caller's context has ended, or nil.
+	ended func() error
 }
 
 // visit is what one URL has said.
@@ -42,17 +44,19 @@ type visit struct {
 	who     identity.Server
 	members []overview.Member // as the server lists them
 	report
+	cutShort   error    // the caller's context ended before the report was complete
 	advertised []*visit // of an endpoint: the visits to its members
 }
 
 // Take returns the overview of the member that knows best, completed by what the others say. etcd and
-// a Pando with --ui off have no overview. Take then learns less, and leaves Self empty.
+// a Pando with --ui off have no overview. Take then learns less, and leaves Self empty. The end of ctx is
+// no error once the endpoints have responded, because a firewall may hide the advertised URLs.
 func Take(ctx context.Context, cfg client.Config) (*overview.Cluster, error) {
 	transport := endpoint.NewTransport(endpoint.Options{TLS: cfg.TLS})
 	defer transport.CloseIdleConnections()
 	s := &surveyor{cfg: cfg, http: &http.Client{Transport: transport, CheckRedirect: endpoint.KeepLogin}}
-	limit := cfg.Timeout + extraTime
-	limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %v", limit))
+	s.ended = func() error { return context.Cause(ctx) }
+	limited, cancel := within(ctx, cfg.Timeout+extraTime)
 	defer cancel()
 	given := peer.Each(cfg.Endpoints, func(at string) *visit { return s.visitEndpoint(limited, at) })
 	working := slices.DeleteFunc(slices.Clone(given), func(v *visit) bool { return v.err != nil })
@@ -69,7 +73,16 @@ func Take(ctx context.Context, cfg client.Config) (*overview.Cluster, error) {
 	if slices.Equal(cfg.Endpoints, client.DefaultEndpoints) { // a server need not listen on both
 		given = working
 	}
-	return merge(working[0], given), context.Cause(ctx)
+	for _, v := range given {
+		if v.cutShort != nil {
+			return nil, v.cutShort
+		}
+	}
+	return merge(working[0], given), nil
+}
+
+func within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %v", limit))
 }
 
 // visitEndpoint visits the members while the endpoint still prepares its overview. So the waits for a
@@ -77,7 +90,10 @@ func Take(ctx context.Context, cfg client.Config) (*overview.Cluster, error) {
 func (s *surveyor) visitEndpoint(ctx context.Context, at string) *visit {
 	v := &visit{url: at}
 	var examining sync.WaitGroup
-	examining.Go(func() { v.report = s.examine(ctx, at) })
+	examining.Go(func() {
+		v.report = s.examine(ctx, at)
+		v.cutShort = s.ended()
+	})
 	v.who, v.err = s.identify(ctx, at)
 	if v.err == nil {
 		v.members, v.err = s.list(ctx, at)
@@ -105,11 +121,14 @@ func (s *surveyor) visitMember(ctx context.Context, m overview.Member, want iden
 	if _, taken := s.claimed.LoadOrStore(identity.Server{Cluster: want.Cluster, Member: m.ID}, true); taken {
 		return nil
 	}
-	at, err := identity.Ask(s.identify).Find(ctx, m.ClientURLs, want)
+	brief, cancel := within(ctx, s.cfg.Timeout) // a server says who it is without waiting for others
+	defer cancel()
+	at, err := identity.Ask(s.identify).Find(brief, m.ClientURLs, want)
 	v := &visit{url: cmp.Or(at, m.ClientURLs[0]), who: want, err: errors.Unwrap(err)}
 	if err == nil {
 		v.report = s.examine(ctx, at)
 		v.members, _ = s.list(ctx, at) // without a list, the member contradicts nobody
+		v.err = s.ended()              // half a report would look like a sick member
 	}
 	return v
 }
