@@ -116,7 +116,7 @@ func (w *Warnings) Log(log *zap.Logger, list []Entry) {
 		key := metrics.Certificate{Kind: e.Kind, User: e.User, Expires: e.Expires.UTC()}
 		w.logged[key] = cmp.Or(before[key], time.Now())
 		if before[key].IsZero() {
-			log.Warn("a certificate must be renewed", zap.String("certificate", e.Kind), zap.Time("expires", e.Expires),
+			log.Warn("a certificate must be renewed ("+e.Kind+")", zap.String("certificate", e.Kind), zap.Time("expires", e.Expires),
 				zap.String("name", cmp.Or(e.User, e.Subject)), zap.String("client", e.From))
 		}
 	}

@@ -34,6 +34,8 @@ type Problem struct {
 	Text string `json:"text"`
 	Help string `json:"help"`
 	Page string `json:"page"` // of the manual
+
+	member, clue string // the member has logged the details in a warning that contains clue
 }
 
 // Uploads describes the backups to a bucket.
@@ -70,9 +72,9 @@ func (c *Cluster) Judge() {
 	slices.SortStableFunc(all, func(a, b trouble) int { return a.rank - b.rank })
 	for _, t := range slices.Concat(all, c.endpointTroubles(), c.clusterNotes()) {
 		if t.applies && t.note {
-			c.Notes = append(c.Notes, Problem{t.text, t.help, t.page})
+			c.Notes = append(c.Notes, t.problem())
 		} else if t.applies {
-			c.report(t.text, t.help, t.page)
+			c.Problems = append(c.Problems, t.problem())
 		}
 	}
 	c.judgeUploads()
@@ -83,7 +85,7 @@ func (c *Cluster) Judge() {
 }
 
 func (c *Cluster) report(text, help, page string) {
-	c.Problems = append(c.Problems, Problem{text, help, page})
+	c.Problems = append(c.Problems, Problem{Text: text, Help: help, Page: page})
 }
 
 // Member returns the member with that ID, or the zero Member.
@@ -143,7 +145,7 @@ func (c *Cluster) judgeMember(m *Member) (found []trouble) {
 	possible := slices.Concat(damages(m, s), s.Mismatch.troubles(m), c.outages(m, s), shortages(m, s), portTroubles(m, s), c.warnings(m, s))
 	for rank, t := range possible {
 		if t.applies {
-			t.rank = rank
+			t.rank, t.member = rank, m.called()
 			found = append(found, t)
 		}
 		if t.applies && !t.note && !slices.Contains(labels, t.label) {
@@ -197,18 +199,19 @@ func (c *Cluster) judgeUploads() {
 			age = own.Age
 		}
 	}
-	leader, help := c.Member(c.Leader).Status, ""
+	leader := c.Member(c.Leader).Status
+	t := trouble{text: "The offsite backups are behind", page: "backup.md#back-up-to-a-bucket", member: c.Member(c.Leader).Name}
 	switch {
 	case uploader == nil:
 		return
 	case leader != nil && leader.Offsite == nil:
-		help = "The leader has no --backup-url."
+		t.help = "The leader has no --backup-url."
 	case uploader.Failing, orZero(age) > 3*uploader.Every+60:
-		help = "Only the leader uploads them. Its log says why it cannot."
+		t.help, t.clue = "Only the leader uploads them.", "offsite backup"
 	}
-	c.Uploads = &Uploads{Age: age, Late: help != ""}
+	c.Uploads = &Uploads{Age: age, Late: t.help != ""}
 	if c.Uploads.Late {
-		c.report("The offsite backups are behind", help, "backup.md#back-up-to-a-bucket")
+		c.Problems = append(c.Problems, t.problem())
 	}
 }
 

@@ -20,6 +20,8 @@ type Cluster struct {
 	SiteDanger string `json:"siteDanger,omitempty"`
 	// BadEndpoints fail, or lead to another cluster. Only a client sets this field.
 	BadEndpoints []BadEndpoint `json:"badEndpoints,omitempty"`
+	// EndpointsOnly says that the client has not tried the advertised URLs.
+	EndpointsOnly bool `json:"-"`
 }
 
 // BadEndpoint is a URL at which a client has not found the cluster.

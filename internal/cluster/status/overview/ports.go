@@ -8,16 +8,16 @@ func portTroubles(m *Member, s Status) []trouble {
 	}
 	// A self-managed member renews its certificates when two thirds of their lifetime are left.
 	own := orZero(s.Certificate)
-	overdue := func(kind, subject, help string) trouble {
+	overdue := func(kind, subject, help, clue string) trouble {
 		left, listed := s.Overdue[kind]
 		ofClient := kind == "client"
 		return trouble{
 			label: "old certificate", applies: listed && (ofClient || own.Left >= own.Life/3), note: ofClient,
-			text: subject + " " + name + " " + ends(left), help: help,
+			text: subject + " " + name + " " + ends(left), help: help, clue: clue,
 			page: "reference/troubleshooting.md#pandocertificateexpires",
 		}
 	}
-	const notRenewed = "It should have been renewed. The member's log says why it was not."
+	const notRenewed, whyNot = "The member should have renewed it.", "cannot renew"
 	return []trouble{
 		{
 			label: "at its limit", applies: s.AtLimit != "",
@@ -26,19 +26,19 @@ func portTroubles(m *Member, s Status) []trouble {
 			page: "reference/limits.md#limits-with-a-flag",
 		}, {
 			label: "old certificate", applies: own.Left < own.Life/3,
-			text: "The certificate of " + name + " " + ends(own.Left), help: notRenewed,
+			text: "The certificate of " + name + " " + ends(own.Left), help: notRenewed, clue: whyNot,
 			page: "clustering.md#members-certificates",
 		},
 		overdue("member", "The peer certificate of", "Renew --peer-cert-file, and any --peer-client-cert-file, "+
-			"before you restart a member. With an expired certificate, members cannot connect again."),
-		overdue("server", "The server certificate of", "Renew --cert-file. The member needs no restart."),
-		overdue("ca", "A CA certificate of", "Renew or replace the CA. The member's log names it."),
-		overdue("root", "Root's certificate on", notRenewed),
-		overdue("client", "The certificate of a client of", "Search the member's log for \"must be renewed\", which names the client."),
+			"before you restart a member. With an expired certificate, members cannot connect again.", ""),
+		overdue("server", "The server certificate of", "Renew --cert-file. The member needs no restart.", ""),
+		overdue("ca", "A CA certificate of", "Renew or replace the CA.", "must be renewed (ca)"),
+		overdue("root", "Root's certificate on", notRenewed, whyNot),
+		overdue("client", "The certificate of a client of", "Give that client a new certificate.", "must be renewed (client)"),
 		{
 			label: "bad certificate", applies: s.StaleCertificates,
 			text: name + " cannot load its new certificate files",
-			help: "It keeps the old certificates, but would not start again. Its log names the file.",
+			help: "It keeps the old certificates, but would not start again.", clue: "cannot be used, the old",
 			page: "reference/tls.md#while-files-are-replaced",
 		}, {
 			label: "open port", applies: s.OpenClientPort, note: s.PasswordsProtect,

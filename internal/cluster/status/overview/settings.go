@@ -17,7 +17,7 @@ type Mismatch struct {
 func (d Mismatch) Worst(m *Member) (_ Problem, found bool) {
 	for _, t := range d.troubles(m) {
 		if t.applies {
-			return Problem{t.text, t.help, t.page}, true
+			return t.problem(), true
 		}
 	}
 	return Problem{}, false

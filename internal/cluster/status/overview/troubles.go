@@ -23,6 +23,7 @@ type trouble struct {
 	label            string
 	applies          bool
 	text, help, page string
+	member, clue     string // see Problem
 	rank             int
 	note             bool // it leaves the cluster healthy, and needs no label
 }
@@ -41,12 +42,12 @@ func damages(m *Member, s Status) []trouble {
 	}, {
 		label: "files missing", applies: s.FilesMissing,
 		text: "The files of " + m.called() + " are not in its data directory",
-		help: "They were moved, removed or hidden by a mount. Keep the member running, and read its log.",
+		help: "They were moved, removed or hidden by a mount. Keep the member running.", clue: "back this member up",
 		page: "reference/data.md#removed-and-moved-files",
 	}, {
 		label: "damaged", applies: s.FilesDamaged,
 		text: "A file of " + m.called() + " is damaged",
-		help: "Read its log before you restart it, because its memory may hold the only good copy.",
+		help: "Do not restart it yet, because its memory may hold the only good copy.", clue: "damaged",
 		page: "reference/troubleshooting.md#damaged-files",
 	}, {
 		label: "disk hangs", applies: s.DiskStuck && !s.DiskFull,
@@ -116,7 +117,7 @@ func (c *Cluster) outages(m *Member, s Status) []trouble {
 	}, {
 		label: "unhealthy", applies: why != "" && !explained,
 		text: m.called() + " is unhealthy (" + why + ")",
-		help: "Requests fail there. Unless another problem explains that, read its log.",
+		help: "Requests fail there. Another problem or its recent warnings may show the cause.",
 		page: "monitoring.md#health",
 	}}
 }
@@ -180,7 +181,7 @@ func (c *Cluster) warnings(m *Member, s Status) []trouble {
 	}, {
 		label: "backups fail", applies: m.BackupLate && c.Leader != "",
 		text: "The backups of " + m.called() + " fail",
-		help: "Its log says why. The earlier backups are kept.",
+		help: "The earlier backups are kept.", clue: "scheduled backup",
 		page: "backup.md#scheduled-backups",
 	}, {
 		label: "two clusters", applies: s.EarlierCluster != "",
