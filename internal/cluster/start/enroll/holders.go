@@ -186,7 +186,8 @@ func (s *Service) ClientDue(c *x509.Certificate) time.Time {
 // the certificates issued to root, because unrelated programs and browsers share that name.
 func (s *Service) CertificateEnds() (all []metrics.Certificate) {
 	for pair, end := range s.o.Identity.Ends() {
-		due := expiry.Due(end, s.o.Identity.start.Config.Enrollment.CertLifetime)
+		// The member renews these certificates early, so they can have three times the usual notice.
+		due := expiry.Due(end, 3*min(s.o.Identity.start.Config.Enrollment.CertLifetime, 365*24*time.Hour))
 		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end, Due: due})
 	}
 	for _, h := range s.Holders(s.o.Member.View()) {
