@@ -154,3 +154,17 @@ func TestNoWarningNamesPortZero(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestPeerURLsAreGiven(t *testing.T) {
+	for flags, want := range map[string]bool{
+		"":                                     false,
+		"--listen-peer-urls http://10.0.0.1:1": false,
+		"--initial-advertise-peer-urls http://0.0.0.0:1":                                  false,
+		"--initial-advertise-peer-urls http://b:1,http://a:1":                             true,
+		"--listen-peer-urls http://0.0.0.0:1 --initial-cluster a=http://a:1,b=http://b:1": true,
+	} {
+		if must(t, nil, strings.Fields("--data-dir d --name a "+flags)...).PeerURLsAreGiven() != want {
+			t.Errorf("%q: want %t", flags, want)
+		}
+	}
+}

@@ -1,6 +1,8 @@
 package expiry
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
@@ -12,6 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"pando/metrics"
+	"pando/test/harness/must"
 )
 
 func issue(name, by string, life time.Duration) *x509.Certificate {
@@ -93,4 +96,48 @@ func TestOneWarningADay(t *testing.T) {
 			t.Errorf("%d warnings", logs.Len())
 		}
 	})
+}
+
+// Vault's agent renews at up to 93 % of a lifetime.
+func TestALateRenewalIsOnTime(t *testing.T) {
+	for _, life := range []time.Duration{time.Hour, 32 * day, 90 * day} {
+		c := ofApp(life)[0]
+		if used := due(c).Sub(c.NotBefore); used <= life/100*93 || used > life/100*95 {
+			t.Errorf("a certificate for %v is due after %v", life, used)
+		}
+	}
+}
+
+func TestAConnectionMayOutliveARenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c Clients
+		old := ofApp(90 * day)
+		c.Open(old, "host")
+		time.Sleep(89 * day)
+		expectOverdue(t, &c, "")
+		c.Open(old, "host") // it was not renewed after all
+		expectOverdue(t, &c, "host")
+	})
+}
+
+func TestCAsOfOneNameWithoutKeyIdentifiers(t *testing.T) {
+	sign := func(name string, life time.Duration, key, by ed25519.PrivateKey) *x509.Certificate {
+		template := &x509.Certificate{
+			Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(life), IsCA: name == "ca", BasicConstraintsValid: true,
+		}
+		der, err := x509.CreateCertificate(rand.Reader, template, &x509.Certificate{Subject: pkix.Name{CommonName: "ca"}}, key.Public(), by)
+		must.Succeed(t, err)
+		c, err := x509.ParseCertificate(der)
+		must.Succeed(t, err)
+		return c
+	}
+	key := func(n int) ed25519.PrivateKey { return ed25519.NewKeyFromSeed(fmt.Appendf(nil, "%32d", n)) }
+	leaf, old := sign("app", day, key(0), key(1)), sign("ca", 5*day, key(1), key(1))
+	extended, unrelated := sign("ca", 365*day, key(1), key(1)), sign("ca", 365*day, key(2), key(2))
+	for added, want := range map[*x509.Certificate]*x509.Certificate{extended: extended, unrelated: old} {
+		got := Chain(Server, []*x509.Certificate{leaf}, []*x509.Certificate{old, added})
+		if len(got) != 2 || !got[1].Expires.Equal(want.NotAfter) {
+			t.Errorf("got %v, want a CA that ends at %v", got, want.NotAfter)
+		}
+	}
 }

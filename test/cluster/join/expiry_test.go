@@ -27,6 +27,13 @@ func TestStatusNotesOnlyOverdueCertificates(t *testing.T) {
 	m.Pando(t, "cert", "patroni", "--ttl", "1s", "--out", dir)
 	server.Until(t, "a note", func() bool { return strings.Contains(status(), "Note: The certificate of a client") })
 	m.AwaitLog(t, `"name": "patroni"`)
+	expired := managed.HTTP(t, managed.TLS(t, dir, "patroni"))
+	_, _, _ = server.Fetch(expired, http.MethodGet, m.Endpoint+"/version", "") // it counts even if it is refused
+	m.Pando(t, "cert", "revoke", "patroni")
+	server.Until(t, "the end of the note", func() bool {
+		out := status()
+		return strings.Contains(out, "Last backup") && !strings.Contains(out, "The certificate of a client")
+	})
 
 	env := m.Command(t, "env")
 	env.Env = append(env.Env, "PANDO_USERNAME=app:secret")

@@ -41,11 +41,15 @@ func TestNothingExpiresUnannounced(t *testing.T) {
 	own, trust := old(a.ca, "member", 121*time.Hour), a.ca.Client(a.good)
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: trust, PeerTLS: true, Args: a.ca.MutualFlags(own)})
 	s.AwaitLog(t, "a certificate must be renewed")
-	awaitStatus(t, s, a, "The peer certificate of default expires in 5 days", "The server certificate", "!Note", "!CA")
+	awaitStatus(t, s, a, "The peer certificate of default expires in 5 days", "The server certificate", "!Note", "!A CA certificate")
 
 	outcome(t, s.Endpoint, trusting(a.ca, old(a.other, "stranger", -time.Minute)))
 	outcome(t, s.Endpoint, trusting(a.ca, old(a.ca, "confd", time.Hour)))
-	awaitStatus(t, s, a, "Note: The certificate of a client of default expires in", "!confd")
+	awaitStatus(t, s, a, "Note: The certificate of a client of default expires in")
+	public, err := server.FetchOK(client(trust), http.MethodGet, s.Endpoint+"/ui/cluster.json", "")
+	if err != nil || strings.Contains(public, "confd") {
+		t.Errorf("the public overview must name no user: %v\n%s", err, public)
+	}
 	outcome(t, s.Endpoint, trusting(a.ca, old(a.ca, "patroni", -time.Minute)))
 	awaitStatus(t, s, a, "a client of default has expired")
 	s.AwaitLog(t, `"name": "patroni", "client": "127.0.0.1"`)
@@ -60,7 +64,7 @@ func TestNothingExpiresUnannounced(t *testing.T) {
 	for _, name := range []string{"confd", "patroni"} {
 		outcome(t, s.Endpoint, trusting(a.ca, a.ca.Sign(t, certs.Leaf{Name: name})))
 	}
-	awaitStatus(t, s, a, "leader", "!certificate")
+	awaitStatus(t, s, a, "leader", "!certificate of")
 }
 
 func TestStatusReportsPortsThatDemandNoCertificate(t *testing.T) {

@@ -1,0 +1,80 @@
+//go:build long
+
+package ctl_test
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"pando/test/harness/certs"
+	"pando/test/harness/cluster"
+	"pando/test/harness/must"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+func TestStatusNamesFoundersAndTheirErrors(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Options{Size: 4})
+	all := c.Members()
+	c.Cut(all[0], all[1])
+	c.Cut(all[1], all[0])
+	all[0].Launch()
+	all[1].Launch()
+	all[2].Launch("--initial-cluster-token", "other")
+	failure := func(m *cluster.Member, reason string) string {
+		return m.Name + " cannot be reached.\n  m0 has no connection to " + m.PeerURL + ": .*" + reason
+	}
+	awaitStatus(t, all[0].Endpoint, failure(all[1], "no response within"), failure(all[2], "cluster ID mismatch"), failure(all[3], ""))
+}
+
+func TestStatusOfAnotherHostsPeerCertificate(t *testing.T) {
+	t.Parallel()
+	ca := certs.NewAuthority(t, "ca")
+	c := cluster.New(t, cluster.Options{Size: 3, Direct: true, PeerTLS: true, Args: []string{"--peer-trusted-ca-file", ca.File}})
+	all := c.Members()
+	for i, leaf := range []certs.Leaf{{}, {}, {Hosts: []string{"127.0.0.9"}}} {
+		all[i].Launch(ca.Sign(t, leaf).PeerFlags()...)
+	}
+	awaitStatus(t, all[0].Endpoint, `m[01] has no connection to `+all[2].PeerURL+": .*certificate is valid for 127.0.0.9")
+}
+
+// The advertised URL swallows requests, as a firewall does that admits only the load balancer.
+func TestStatusBehindALoadBalancer(t *testing.T) {
+	t.Parallel()
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	must.Succeed(t, err)
+	defer silent.Close()
+	hidden := "http://" + silent.Addr().String()
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--advertise-client-urls", hidden}})
+	expect := func(want int, text string, flags ...string) {
+		t.Helper()
+		server.Eventually(t, "the exit status", func() error {
+			out, status := server.TryPando(t, append([]string{"status", "--timeout", "1h", "--endpoints", s.Endpoint}, flags...)...)
+			if status != want || !strings.Contains(out, text) {
+				return fmt.Errorf("%v: exit status %d:\n%s", flags, status, out)
+			}
+			return nil
+		})
+	}
+	expect(0, "Note: This client cannot reach default", "--total-timeout", "2s")
+	expect(4, "longer than --total-timeout", "--total-timeout", "2s", "--endpoints", s.Endpoint+","+hidden)
+}
+
+func TestStatusOfDiskStalls(t *testing.T) {
+	need.Test(t, need.Root(), need.Program("strace"))
+	t.Parallel()
+	m := cluster.Start(t, cluster.Options{Size: 1}).Members()[0]
+	for range 3 {
+		heal := m.DelaySyncs(1100 * time.Millisecond)
+		m.MustPut("/a", "slow")
+		heal()
+		for range 20 {
+			m.MustPut("/a", "fast")
+		}
+	}
+	awaitStatus(t, m.Endpoint, "\nm0 is slow.\n  Its disk has stalled")
+}
