@@ -92,7 +92,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.certificate }} certificate {{ $labels.user }} expires within 14 days. Look for 'must be renewed' in the log of {{ $labels.instance }}."
+          summary: "The {{ $labels.certificate }} certificate {{ $labels.user }} is overdue for renewal. Look for 'must be renewed' in the log of {{ $labels.instance }}."
       - alert: PandoSlowDisk
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(pando_wal_fsync_duration_seconds_bucket{job="pando"}[5m]))) > 0.1
         for: 10m
