@@ -1,10 +1,11 @@
 // What the page asks to know how the cluster is.
-import { useEffect } from 'preact';
+import { useEffect, useRef } from 'preact';
 import { request } from './api.js';
 import { problems } from './problems.js';
 
 const often = 3000; // ms between two looks while somebody looks at the cluster, or something is wrong
 const seldom = 30000; // otherwise
+const patience = 5000; // ms between two checks that the member responds, and for each response
 const kept = 5 * 60000; // ms that a plot shows at most
 const occasions = ['visibilitychange', 'unanswered']; // the events that cause a look at once
 
@@ -24,11 +25,15 @@ function parse(text) {
 const byName = (a, b) => (
   Number(!a.name) - Number(!b.name) || a.name.localeCompare(b.name, 'en', { numeric: true }));
 
-/** @param {boolean} closely */
-async function look(closely) {
+// responds asks for something that takes the member no time. An overview may wait for other members.
+const responds = () => request('/ui/holder.txt', { signal: AbortSignal.timeout(patience) }, '')
+  .then((r) => r.text()).then(() => true, (error) => error.status < 500);
+
+/** @param {boolean} closely @param {AbortSignal} signal */
+async function look(closely, signal) {
   const [now, metrics] = await Promise.all([
-    request('/ui/cluster.json', { signal: AbortSignal.timeout(seldom) }).then((r) => r.json()),
-    closely ? request('/metrics').then((r) => r.text()).then(parse) : null,
+    request('/ui/cluster.json', { signal }).then((r) => r.json()),
+    closely ? request('/metrics', { signal }).then((r) => r.text()).then(parse) : null,
   ]);
   now.members.sort(byName);
   return { now, sample: metrics && { at: Date.now(), metrics } };
@@ -42,23 +47,40 @@ const isRecent = ({ at }) => Date.now() - at < kept - often;
 /** @param {{closely: boolean, cluster: Cluster, looked: State<Cluster>[1]}} props */
 export function Look({ closely, cluster, looked }) {
   const pause = closely || problems(cluster).length ? often : seldom;
+  /** @type {Ref<AbortController | null>} */
+  const pending = useRef(null); // one look at a time, because a browser allows few connections
+  const lose = () => looked((old) => ({ ...old, lost: true }));
+  async function once() {
+    if (document.hidden) return;
+    pending.current?.abort();
+    const abort = new AbortController();
+    pending.current = abort;
+    const limit = setTimeout(() => abort.abort(), seldom);
+    try {
+      const { now, sample } = await look(closely, abort.signal);
+      looked(({ looks }) => ({ now, lost: false, looks: sample ? [...looks.filter(isRecent), sample] : looks }));
+    } catch {
+      if (pending.current === abort) lose();
+    }
+    clearTimeout(limit);
+    if (pending.current === abort) pending.current = null;
+  }
   useEffect(() => {
-    const once = async () => {
-      if (document.hidden) return;
-      try {
-        const { now, sample } = await look(closely);
-        looked(({ looks }) => ({ now, lost: false, looks: sample ? [...looks.filter(isRecent), sample] : looks }));
-      } catch {
-        looked((old) => ({ ...old, lost: true }));
-      }
-    };
     once();
-    const timer = setInterval(once, pause);
+    const timer = setInterval(() => pending.current || once(), pause);
     for (const event of occasions) document.addEventListener(event, once);
     return () => {
       clearInterval(timer);
       for (const event of occasions) document.removeEventListener(event, once);
     };
   }, [closely, pause]);
+  useEffect(() => {
+    const timer = setInterval(async () => {
+      if (document.hidden || await responds()) return;
+      pending.current?.abort();
+      lose();
+    }, patience);
+    return () => clearInterval(timer);
+  }, []);
   return null;
 }

@@ -1,6 +1,14 @@
 import { html, useEffect, useRef, useState } from 'preact';
 import { explained } from './outcome.js';
 
+// placeCursor lets typing continue a proposed name, and replace a proposed number.
+/** @param {Element | null} field */
+function placeCursor(field) {
+  if (!(field instanceof HTMLInputElement)) return;
+  if (field.type === 'number') field.select();
+  if (field.type === 'text') field.setSelectionRange(field.value.length, field.value.length);
+}
+
 // Dialog asks for something. submit gets the form's fields by name; what it throws is shown.
 // action and cancel are the names of its buttons. Without an action it can only be closed.
 // With writes, a failure is also shown if the dialog has been closed meanwhile.
@@ -16,6 +24,7 @@ export function Dialog({ title, close, submit, action, cancel = 'Cancel', writes
   useEffect(() => {
     const opener = /** @type {HTMLElement} */ (document.activeElement);
     box.current.showModal();
+    placeCursor(document.activeElement);
     // The browser returns the focus when a dialog is closed, but not when it is removed.
     return () => queueMicrotask(() => document.activeElement === document.body && opener.focus());
   }, []);

@@ -6,7 +6,7 @@ import { problems } from './problems.js';
 const states = { live: 'live', lost: 'not live, trying again' };
 
 // useHolder returns the name in the browser's certificate, or ''.
-function useHolder() {
+export function useHolder() {
   const [name, setName] = useState('');
   useEffect(() => {
     if (location.protocol === 'https:') fetch('holder.txt').then((r) => (r.ok ? r.text() : '')).then(setName, () => {});
@@ -29,7 +29,7 @@ export function Header({ api, at, cluster, live, canWrite, signIn }) {
       </nav>
       <${Find} api=${api} search=${at.search} />
       <${Health} cluster=${cluster} />
-      <span class="dim" role="status">${states[live]}</span>
+      <span class="dim" role="status">${states[cluster.lost && live === 'live' ? 'lost' : live]}</span>
       ${!canWrite && html`<span class="dim">read-only</span>`}
       <button onClick=${signIn} title=${user && 'Sign in as somebody else. Reloading the page signs out.'}>${user || 'Sign in'}</button>
     </header>`;

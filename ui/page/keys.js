@@ -89,7 +89,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
   const isDir = shown && (tree.dirs.has(shown) || tree.find(shown)?.dir);
   return html`
     ${tree.begun && html`
-      <${View} of="Follow" api=${api} tree=${tree} state=${setLive} denied=${failed} />`}
+      <${View} of="Follow" api=${api} tree=${tree} lost=${cluster.lost} state=${setLive} denied=${failed} />`}
     <${View} of="Look" closely=${!!at.cluster || asking?.sign === ''} cluster=${cluster} looked=${looked} />
     <${View} of="ListShares" key=${'shares of ' + user} api=${api} now=${cluster.now} found=${setShares} />
     <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${live} canWrite=${canWrite}

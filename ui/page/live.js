@@ -15,9 +15,10 @@ export function listen(told) {
 }
 
 // Follow keeps a tree up to date for as long as it is shown. There is nothing to draw.
-/** @param {Parameters<typeof follow>[0]} props */
+// The watch begins again when the member is lost or back, because its connection may be dead.
+/** @param {Parameters<typeof follow>[0] & {lost: boolean}} props */
 export function Follow(props) {
-  useLayoutEffect(() => follow(props), [props.tree]);
+  useLayoutEffect(() => follow(props), [props.tree, props.lost]);
   return null;
 }
 

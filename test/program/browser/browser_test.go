@@ -93,6 +93,18 @@ func TestCorners(t *testing.T) {
 	walk(t, "corners.js", s.Endpoint)
 }
 
+func TestTyping(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t)
+	walk(t, "typing.js", s.Endpoint)
+}
+
+func TestSilentMember(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t)
+	walk(t, "silent.js", s.Endpoint, fmt.Sprint(s.PID()))
+}
+
 func TestLargeDirectory(t *testing.T) {
 	t.Parallel()
 	s, c := start(t)
