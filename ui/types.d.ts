@@ -205,6 +205,19 @@ interface Overview {
   offsite?: { ageSeconds: number | null; late: boolean };
 }
 
+// Warning is an entry of the timeline: one message of a member's log, with its repetitions.
+interface Warning {
+  member: string;
+  level: 'info' | 'warn' | 'error';
+  message: string;
+  details?: string;
+  first: string;
+  last: string;
+  count: number;
+  clients?: boolean;
+  routine?: boolean;
+}
+
 interface Backup { everySeconds: number; ageSeconds: number | null; failing: boolean }
 
 interface Member {
@@ -227,6 +240,7 @@ interface Member {
   status: {
     version: string;
     applied: number;
+    uptimeSeconds?: number;
     syncSeconds: number;
     diskFree: number;
     diskFull: boolean;

@@ -5,6 +5,7 @@ import { problems } from './problems.js';
 import { brief, duration, size } from './text.js';
 
 const loadUsage = async () => (await import('./usage.js')).Usage;
+const loadRecent = async () => (await import('./audit/recent.js')).Recent;
 const loadClients = async () => (await import('./audit/clients.js')).Clients;
 
 /** @param {{cluster: Cluster, api: Api, shares: string[]}} props */
@@ -18,6 +19,7 @@ export function ClusterView({ cluster, api, shares }) {
       ${now ? html`<${Members} now=${now} lost=${lost} />` : html`<p>Asking the members…</p>`}
       ${!lost && now?.notes?.map(({ text, help, page }) => html`
         <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`}>What to do</a></p>`)}
+      ${now && html`<${Later} load=${loadRecent} api=${api} user=${api.session.user} passwords=${now.passwords} />`}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} user=${api.session.user} />
       ${now && looks.length > 0 && html`
         <${Later} load=${loadUsage} now=${now} looks=${looks} names=${api.names} shares=${shares} />`}
@@ -88,7 +90,8 @@ function Member({ now, m, lost }) {
     <td><strong>${m.name || 'new'}</strong> <small>${m.id}</small></td>
     ${hasSites(now) && html`<td data-label="site">${m.site}</td>`}
     <td>${m.id === now.leader ? html`<strong class="leader">leader</strong>` : m.role}${m.avoidsLeadership && html` <small>avoids leading</small>`}</td>
-    <td><span class="state ${tone}">${text}</span></td>
+    <td><span class="state ${tone}">${text}</span>
+      ${!lost && !!status?.uptimeSeconds && html` <small>up ${duration(status.uptimeSeconds)}</small>`}</td>
     <td data-label="disk">${status && html`${time(status.syncSeconds)} <small>${status.diskFree >= 2 ** 60 ? 'no limit' : `${size(status.diskFree)} free`}</small>`}</td>
     <td data-label="replication">${status && !!now.leader && m.id !== now.leader && time(m.replicationSeconds)}</td>
     <td data-label="index">${status && html`${status.applied} ${m.behind > 0 && html`<small>${m.behind} behind</small>`}`}</td>

@@ -43,7 +43,7 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
   const away = page.getByRole('alert').getByRole('listitem').filter({ hasText: 'This member does not answer.' });
   const link = await away.getByRole('link', { name: 'What to do' }).getAttribute('href') ?? '';
   assert.match(link, /^http:.*\/ui\/manual\/reference\/troubleshooting.md$/);
-  assert.equal(await page.getByText('healthy').count(), 0);
+  assert.equal(await page.getByRole('table').getByText('healthy').count(), 0);
   assert.ok(!link.startsWith(url));
   await page.unroute('**/cluster.json');
 

@@ -5,7 +5,7 @@ journey({}, async (page, url, distant) => {
   await page.goto(url + '/ui/#cluster');
   await page.getByRole('columnheader', { name: 'site' }).waitFor();
   await page.getByRole('row', { name: new RegExp(`^${distant} .* oslo .*avoids leading`) }).waitFor();
-  const problem = page.getByRole('listitem').filter({ hasText: 'The loss of site "fra" would cost the quorum' });
+  const problem = page.getByRole('alert').getByRole('listitem').filter({ hasText: 'The loss of site "fra" would cost the quorum' });
   await problem.getByRole('link', { name: 'What to do' }).click();
   await page.getByRole('heading', { name: 'Sites', exact: true }).waitFor();
 });

@@ -1,43 +1,15 @@
 // Who causes load now, at all members.
-import { html, useEffect, useState } from 'preact';
+import { html } from 'preact';
 import { size } from '../text.js';
 import { Address, Gaps, Refusal, User } from './common.js';
+import { useTop } from './top.js';
 
 const pause = 3000; // ms between an answer and the next question
 const maxShown = 20;
 
-/** @typedef {{clients?: Load[] | null, gaps?: Gap[], error?: Failure}} Top */
-
-// useTop asks for as long as the page can be seen. A refusal ends that until another user signs in,
-// because a refused password counts as a guess.
-/** @param {Api} api @param {string} user */
-function useTop(api, user) {
-  const [top, setTop] = useState(/** @type {Top | null} */ (null));
-  useEffect(() => {
-    const abort = new AbortController();
-    const { signal } = abort;
-    let timer = 0;
-    async function ask() {
-      /** @type {Top | false} */
-      const answer = !document.hidden
-        && await api.request('/v2/top', { signal }).then((r) => r.json()).catch((error) => ({ error }));
-      if (signal.aborted) return;
-      if (answer) setTop(answer);
-      if (!answer || !answer.error?.denied && answer.error?.status !== 404) timer = setTimeout(ask, pause);
-    }
-    setTop(null);
-    ask();
-    return () => {
-      abort.abort();
-      clearTimeout(timer);
-    };
-  }, [user]);
-  return top;
-}
-
 /** @param {{api: Api, user: string}} props */
 export function Clients({ api, user }) {
-  const top = useTop(api, user);
+  const top = useTop(api, user, pause);
   if (!top) return html`<p role="status">Asking the members…</p>`;
   if (top.error) return html`<${Refusal} error=${top.error} what="the busiest clients" />`;
   const clients = top.clients ?? [];
