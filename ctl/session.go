@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -273,13 +272,8 @@ func (s *session) tls(endpoints ...string) (*tls.Config, error) {
 		}
 	}
 	if caFile != "" {
-		text, err := os.ReadFile(caFile)
-		if err != nil {
+		if err := endpoint.FollowCAs(cfg, caFile); err != nil {
 			return nil, err
-		}
-		cfg.RootCAs = x509.NewCertPool()
-		if !cfg.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("%s has no certificate in PEM form", caFile)
 		}
 	}
 	return cfg, nil
