@@ -47,12 +47,19 @@ function Timeline({ api, user, period }) {
     ${top.gaps?.map(({ message }) => remark(`Incomplete: ${message}.`))}`;
 }
 
-// mostTelling prefers entries about members, so that clients cannot push a crash out of sight.
+// weight prefers warnings about members, so that clients cannot push a crash out of sight.
+/** @param {Warning} warning */
+function weight({ routine, clients, level }) {
+  if (routine) return 0;
+  return clients || level === 'info' ? 1 : 2;
+}
+
+// mostTelling chooses the entries that `pando status` shows too.
 /** @param {Warning[]} all */
 function mostTelling(all) {
   if (all.every((w) => w.routine)) return [];
-  const byAge = [...all].sort((a, b) => Date.parse(a.last) - Date.parse(b.last));
-  const chosen = [...byAge.filter((w) => w.clients), ...byAge.filter((w) => !w.clients)].slice(-maxShown);
+  const ranked = [...all].sort((a, b) => weight(a) - weight(b) || Date.parse(a.last) - Date.parse(b.last));
+  const chosen = ranked.slice(-maxShown);
   return all.filter((w) => chosen.includes(w));
 }
 
