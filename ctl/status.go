@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,11 +44,6 @@ func (s *session) showStatus(ctx context.Context, since string) error {
 	if cluster.Self == "" {
 		s.warn("the server is etcd, has --ui off or needs a longer --timeout, so disks, backups, clocks and sites are not checked")
 	}
-	slices.SortFunc(cluster.Members, func(a, b overview.Member) int { return cmp.Compare(a.Name, b.Name) })
-	for i, e := range cluster.BadEndpoints {
-		cluster.BadEndpoints[i].URL = withoutPasswords(e.URL)
-	}
-	cluster.Judge()
 	err = s.show(statusReport{cluster, warnings.Recent, warnings.Gaps}, func() {
 		s.printStatusTable(cluster)
 		s.printSummary(cluster)
@@ -63,24 +59,38 @@ func (s *session) showStatus(ctx context.Context, since string) error {
 	return err
 }
 
+// takeSurvey returns a judged cluster.
 func (s *session) takeSurvey(ctx context.Context, since string) (*overview.Cluster, audit.Warnings, error) {
 	c, err := s.newClient()
 	if err != nil {
 		return nil, audit.Warnings{}, err
 	}
-	cluster, err := survey.Take(ctx, c.Config())
+	cluster, err := survey.Take(ctx, c.Config(), s.noSync)
 	if err != nil {
 		return nil, audit.Warnings{}, err
 	}
-	return cluster, survey.Warnings(ctx, c.Config(), cluster, since), nil
+	warnings := survey.Warnings(ctx, c.Config(), cluster, since)
+	slices.SortFunc(cluster.Members, func(a, b overview.Member) int { return cmp.Compare(a.Name, b.Name) })
+	for i, e := range cluster.BadEndpoints {
+		cluster.BadEndpoints[i].URL = withoutPasswords(e.URL)
+	}
+	cluster.Judge()
+	survey.QuoteWarnings(ctx, c.Config(), cluster)
+	if signal, stopped := errors.AsType[*interrupt](context.Cause(ctx)); stopped {
+		return nil, audit.Warnings{}, signal
+	}
+	return cluster, warnings, nil
 }
 
 func (s *session) printStatusTable(c *overview.Cluster) {
 	table := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "MEMBER\tSITE\tROLE\tVERSION\tLAG\tDISK FREE\tV2 QUOTA\tV3 QUOTA\tHEALTH")
+	fmt.Fprintln(table, "MEMBER\tSITE\tROLE\tVERSION\tLAG\tDISK FREE\tV2 QUOTA\tV3 QUOTA\tUPTIME\tHEALTH")
 	for _, m := range c.Members {
 		own := cmp.Or(m.Status, &overview.Status{})
-		role, lag, free := m.Role, "-", "-"
+		role, lag, free, uptime := m.Role, "-", "-", "-"
+		if own.Uptime > 0 {
+			uptime = overview.Span(own.Uptime)
+		}
 		if m.AvoidsLeadership {
 			role += " (avoids leading)"
 		}
@@ -92,7 +102,7 @@ func (s *session) printStatusTable(c *overview.Cluster) {
 		}
 		fmt.Fprintln(table, strings.Join([]string{
 			cell(m.Name, m.ID), cell(m.Site, "-"), role, cell(own.Version, "-"), lag, free,
-			quotaUse(own.V2Bytes, own.V2Quota), quotaUse(own.V3Bytes, own.V3Quota), m.Health,
+			quotaUse(own.V2Bytes, own.V2Quota), quotaUse(own.V3Bytes, own.V3Quota), uptime, m.Health,
 		}, "\t"))
 	}
 	_ = table.Flush() // an error shows when the session's output is flushed
@@ -126,8 +136,11 @@ func (s *session) printVerdict(c *overview.Cluster) {
 		fmt.Fprintln(s.out, "No problems.")
 	}
 	list := func(prefix string, all []overview.Problem) {
-		for _, p := range all {
-			fmt.Fprintf(s.out, "\n%s%s.\n  %s\n  See docs/%s\n", prefix, cell(p.Text, ""), cell(p.Help, ""), p.Page)
+		for i, p := range all {
+			fmt.Fprintf(s.out, "\n%s%s.", prefix, cell(p.Text, ""))
+			if i+1 == len(all) || all[i+1].Help != p.Help { // equal advice is printed once
+				fmt.Fprintf(s.out, "\n  %s\n  See docs/%s\n", cell(p.Help, ""), p.Page)
+			}
 		}
 	}
 	list("", c.Problems)

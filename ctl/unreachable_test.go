@@ -3,8 +3,10 @@
 package ctl_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -61,6 +63,7 @@ func TestStatusBehindALoadBalancer(t *testing.T) {
 		})
 	}
 	expect(0, "Note: This client cannot reach default", "--total-timeout", "2s")
+	expect(0, "No problems", "--no-sync") // or it would wait for an hour
 	expect(4, "longer than --total-timeout", "--total-timeout", "2s", "--endpoints", s.Endpoint+","+hidden)
 }
 
@@ -77,4 +80,25 @@ func TestStatusOfDiskStalls(t *testing.T) {
 		}
 	}
 	awaitStatus(t, m.Endpoint, "\nm0 is slow.\n  Its disk has stalled")
+}
+
+func TestStatusPrintsEqualAdviceOnce(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Options{Size: 2, Direct: true})
+	for _, m := range c.Members() {
+		m.Launch("--advertise-client-urls", "http://"+server.FreeAddr(t))
+	}
+	awaitStatus(t, c.Members()[0].Endpoint, `UPTIME +HEALTH\nm0 .* \w*\ds +\w`,
+		`(Note: This client cannot reach m. at .*refused.*\n){2}  .*--listen-client-urls`)
+}
+
+func TestStatusQuotesWhyBackupsFail(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir() + "/backups"
+	s := server.Start(t, server.Options{Args: []string{"--backup-dir", dir, "--backup-every", "1s"}})
+	server.Eventually(t, "a file in place of the directory", func() error {
+		return errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600))
+	})
+	server.Put(t, s.Endpoint, "/a", "1")
+	awaitStatus(t, s.Endpoint, `are kept. default has logged: the scheduled backup failed.*`+dir)
 }

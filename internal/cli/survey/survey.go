@@ -51,14 +51,15 @@ type visit struct {
 // Take returns the overview of the member that knows best, completed by what the others say. etcd and
 // a Pando with --ui off have no overview. Take then learns less, and leaves Self empty. The end of ctx is
 // no error once the endpoints have responded, because a firewall may hide the advertised URLs.
-func Take(ctx context.Context, cfg client.Config) (*overview.Cluster, error) {
+// With noSync, Take tries those URLs only if an endpoint has no overview.
+func Take(ctx context.Context, cfg client.Config, noSync bool) (*overview.Cluster, error) {
 	transport := endpoint.NewTransport(endpoint.Options{TLS: cfg.TLS})
 	defer transport.CloseIdleConnections()
 	s := &surveyor{cfg: cfg, http: &http.Client{Transport: transport, CheckRedirect: endpoint.KeepLogin}}
 	s.ended = func() error { return context.Cause(ctx) }
 	limited, cancel := within(ctx, cfg.Timeout+extraTime)
 	defer cancel()
-	given := peer.Each(cfg.Endpoints, func(at string) *visit { return s.visitEndpoint(limited, at) })
+	given := peer.Each(cfg.Endpoints, func(at string) *visit { return s.visitEndpoint(limited, at, noSync) })
 	working := slices.DeleteFunc(slices.Clone(given), func(v *visit) bool { return v.err != nil })
 	if len(working) == 0 {
 		failed := &client.UnavailableError{}
@@ -78,7 +79,9 @@ func Take(ctx context.Context, cfg client.Config) (*overview.Cluster, error) {
 			return nil, v.cutShort
 		}
 	}
-	return merge(working[0], given), nil
+	cluster := merge(working[0], given)
+	cluster.EndpointsOnly = noSync && cluster.Self != ""
+	return cluster, nil
 }
 
 func within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
@@ -87,7 +90,7 @@ func within(ctx context.Context, limit time.Duration) (context.Context, context.
 
 // visitEndpoint visits the members while the endpoint still prepares its overview. So the waits for a
 // frozen member do not add up.
-func (s *surveyor) visitEndpoint(ctx context.Context, at string) *visit {
+func (s *surveyor) visitEndpoint(ctx context.Context, at string, noSync bool) *visit {
 	v := &visit{url: at}
 	var examining sync.WaitGroup
 	examining.Go(func() {
@@ -104,6 +107,12 @@ func (s *surveyor) visitEndpoint(ctx context.Context, at string) *visit {
 			return v
 		}
 		v.members, v.who.Member, v.err = v.view.Members, v.view.Self, nil
+	}
+	if noSync {
+		examining.Wait()
+		if v.view != nil {
+			return v
+		}
 	}
 	if ctx.Err() == nil {
 		visits := peer.Each(v.members, func(m overview.Member) *visit { return s.visitMember(ctx, m, v.who.Peer(m.ID)) })

@@ -99,7 +99,7 @@ func (c *collector) routesTo(ctx context.Context, m overview.Member) []string {
 	if m.Status == nil {
 		return nil
 	}
-	if slices.ContainsFunc(c.endpoints, hasLogin) || slices.ContainsFunc(m.ClientURLs, c.hasFailed) {
+	if c.cluster.EndpointsOnly || slices.ContainsFunc(c.endpoints, hasLogin) || slices.ContainsFunc(m.ClientURLs, c.hasFailed) {
 		return c.endpoints
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout+extraTime)
