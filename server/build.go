@@ -359,6 +359,7 @@ func (p *parts) buildFeatures() {
 		Backups: backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
 		Ports: p.ports, Files: scrubber.Findings, Budget: p.budget, Users: p.auth, EarlierCluster: p.lookout.EarlierCluster,
 	})
+	p.run(p.status.LogMismatch)
 	p.run(sites.NewAvoider(m, p.status).Run)
 }
 
