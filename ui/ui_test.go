@@ -133,7 +133,7 @@ func TestHeaders(t *testing.T) {
 func TestManual(t *testing.T) {
 	h := page(false)
 	_, text := get(t, h, "/ui/problems.js")
-	for _, rules := range []string{"judge.go", "ports.go", "troubles.go"} {
+	for _, rules := range []string{"judge.go", "ports.go", "settings.go", "troubles.go"} {
 		text += string(must.Read(t, "../internal/cluster/status/overview/"+rules))
 	}
 	links := regexp.MustCompile(`['"]([a-z0-9/-]+\.md)(?:#([a-z0-9-]+))?['"]`).FindAllStringSubmatch(text, -1)

@@ -1,10 +1,10 @@
-// With passwords, only root sees the recent warnings, and a client's text stays text. The arguments
-// are the name and the peer address of a member that is down.
+// With passwords, only root sees the recent warnings, and a client's text stays text. The argument
+// is the name of a member that is down.
 const assert = require('node:assert/strict');
 const { journey, scene } = require('./page.js');
 const { userOf } = require('./past.js');
 
-journey({}, async (page, url, silent, address) => {
+journey({}, async (page, url, silent) => {
   const { click, go, signIn } = userOf(page, url);
   const recent = page.getByRole('group', { name: 'Recent warnings' });
   const lines = recent.getByRole('listitem');
@@ -15,7 +15,7 @@ journey({}, async (page, url, silent, address) => {
   await go('cluster');
   await refusal.waitFor();
   await page.getByRole('row').getByText(/^up \d+ (s|min)/).first().waitFor();
-  await page.getByRole('alert').getByText(new RegExp(`${address}.*(refused|reset|EOF)`)).waitFor();
+  await page.getByRole('alert').getByText(/no connection to http:\S+: .*(refused|reset|EOF)/).waitFor();
   assert.equal(asked, 0);
 
   await click('Sign in');

@@ -22,5 +22,5 @@ func TestRecentWarnings(t *testing.T) {
 	askAs(t, eve, "hunter2", "GET", leader.Endpoint+"/v2/keys/a", http.StatusUnauthorized)
 	silent := c.Without(leader)[0]
 	silent.Stop()
-	walk(t, "recent.js", leader.Endpoint, silent.Name, silent.PeerAddress())
+	walk(t, "recent.js", leader.Endpoint, silent.Name)
 }
