@@ -187,6 +187,7 @@ func (s *Service) ClientDue(c *x509.Certificate) time.Time {
 func (s *Service) CertificateEnds() (all []metrics.Certificate) {
 	for pair, end := range s.o.Identity.Ends() {
 		// The member renews these certificates early, so they can have three times the usual notice.
+		// The cap prevents an overflow.
 		due := expiry.Due(end, 3*min(s.o.Identity.start.Config.Enrollment.CertLifetime, 365*24*time.Hour))
 		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end, Due: due})
 	}
