@@ -8,6 +8,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3alarm"
 	"go.uber.org/zap"
+
+	"pando/internal/host/logmark"
 )
 
 // raisedAlarms are the alarms in the database. Whoever applies the log keeps a copy of the list, so
@@ -28,7 +30,7 @@ func (r *raisedAlarms) update(log *zap.Logger) {
 		}
 	}
 	if len(before) > 0 && len(now) == 0 {
-		log.Info("all alarms are disarmed")
+		log.Info("all alarms are disarmed", logmark.Keep)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/host/logmark"
 	"pando/internal/host/room"
 )
 
@@ -75,7 +76,7 @@ func (d *diskRoom) untilRoom(try func() error) error {
 		}
 	}
 	if err == nil {
-		d.log.Info("the disk has room for the v3 database again")
+		d.log.Info("the disk has room for the v3 database again", logmark.Keep)
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 
+	"pando/internal/host/logmark"
 	"pando/internal/host/memory"
 	"pando/internal/host/room"
 )
@@ -155,7 +156,7 @@ func (p *Space) tell(why string) {
 	switch {
 	case why == "" && p.told.IsZero() || time.Since(p.told) < tellEvery:
 	case why == "":
-		p.log.Info("the v3 API takes keys again: there is room")
+		p.log.Info("the v3 API takes keys again: there is room", logmark.Keep)
 		p.told = time.Time{}
 	default:
 		p.log.Error("the v3 API takes no keys: " + why)

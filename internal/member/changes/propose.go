@@ -12,6 +12,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/voters"
+	"pando/internal/host/logmark"
 	"pando/internal/member/outcome"
 	"pando/raft"
 	"pando/store"
@@ -38,7 +39,7 @@ func (cs *Changes) changeHere(ctx context.Context, c change) error {
 	var unsafe *raft.UnsafeError
 	switch {
 	case err == nil:
-		cs.m.Log.Info(c.describe(cmp.Or(known.Name, "a member")), zap.String("id", raft.FormatID(c.ID)))
+		cs.m.Log.Info(c.describe(cmp.Or(known.Name, "a member")), zap.String("id", raft.FormatID(c.ID)), logmark.Routine)
 		return nil
 	case errors.Is(err, raft.ErrChangeInvalid):
 		return cs.whyInvalid(c)

@@ -264,7 +264,7 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a answers) error {
 	}
 	answeredAt, unreachable := reach(a)
 	if unreachable || len(answeredAt) > 0 {
-		m.report.reachable(!unreachable, a.Self.URLs)
+		m.report.reachable(!unreachable, a.Self.URLs, m.cfg)
 	}
 	if c.leaderless {
 		m.report.quorum(m.member.View(), m.links.Routes(), a, m.location.Missing, behind)

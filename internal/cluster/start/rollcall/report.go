@@ -56,15 +56,19 @@ func (r *report) missingAddress(host string) {
 
 func (r *report) doubtsReach() bool { return !r.unreachable.IsZero() }
 
-func (r *report) reachable(reached bool, urls []string) {
+func (r *report) reachable(reached bool, urls []string, cfg *config.Config) {
 	switch {
 	case reached:
 		r.unreachable = time.Time{}
 	case r.unreachable.IsZero():
 		r.unreachable = time.Now()
 	case time.Since(r.unreachable) >= unreachableAfter:
+		fix := "register this member's new peer URL with `pando member update`"
+		if cfg.SelfManaged() {
+			fix = "advertise a peer URL that leads here"
+		}
 		r.warn("the other members cannot reach this one at " + strings.Join(urls, ",") + ", although it reaches them: " +
-			"open that port in the firewall, or advertise a peer URL that leads here")
+			"open that port in the firewall, or " + fix)
 	}
 }
 
