@@ -25,6 +25,8 @@ type Reason struct {
 	Text   string // the server's own words, which do not vary with the request
 	Detail string // may name a key or a size
 	Failed bool   // the fault is the server's, and a write may still take effect
+
+	unexpected bool // the line is an error
 }
 
 // V2Off is logged without a warning, because Pando's own commands learn from it which API to use.
@@ -45,6 +47,7 @@ func V2(err error, httpStatus int) Reason {
 		r.Text = e.Message
 	case r.Failed:
 		r.Text = withoutHint(err)
+		r.unexpected = httpStatus == http.StatusInternalServerError && outcome.KindOf(err) == 0
 	}
 	return r
 }
@@ -115,7 +118,10 @@ func (l *Log) Write(log *zap.Logger, why Reason, describe func() Request) {
 		r.Path = tokensPath
 	}
 	level := zap.WarnLevel
-	if why == V2Off {
+	switch {
+	case why.unexpected:
+		level = zap.ErrorLevel
+	case why == V2Off:
 		level, log = zap.InfoLevel, log.With(logmark.Routine)
 	}
 	log.Log(level, what+why.Text, field("from", r.From), field("user", r.User), field("method", r.Method),

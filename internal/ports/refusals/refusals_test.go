@@ -24,7 +24,8 @@ func TestLines(t *testing.T) {
 	}{
 		{V2(store.NewError(store.CodeDirNotEmpty, "", 0), 403), ""},
 		{V2(store.NewError(store.CodeQuotaExceeded, "SECRET", 0), 403), refused + "Quota exceeded"},
-		{V2(&outcome.Error{Message: "timed out", Hint: ": use --force-new-cluster"}, 500), failed + "timed out"},
+		{V2(&outcome.Error{Kind: outcome.InDoubt, Message: "timed out", Hint: ": use --force-new-cluster"}, 500), failed + "timed out"},
+		{V2(io.ErrShortWrite, 500), "error a request failed: short write"},
 		{V2Off, "info a request was refused: " + V2Off.Text},
 		{V3(nil), ""},
 		{V3(io.EOF), ""},
