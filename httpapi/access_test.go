@@ -3,8 +3,8 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +12,7 @@ import (
 
 	"pando/internal/guard/access"
 	"pando/store"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
 
@@ -52,11 +53,11 @@ func mayRequest(p access.Passwords, login, request string) bool {
 func withAllRoutes(t *testing.T, p access.Passwords) *rig {
 	g := newAuthRig(t)
 	if !p.V2 {
-		g.as("root:rpw", "DELETE", enableRoute, "")
+		g.as("root:rpw", "DELETE", "/v2/auth/enable", "")
 	}
 	s := unchanging{g.lone}
 	g.handler = New(s, Options{
-		Guard:      access.New(access.Options{Member: s, V2: g.handler.(*handler).Auth, V3: &usersV3{p.V3}}),
+		Guard:      access.New(access.Options{Member: s, V2: g.Users, V3: &usersV3{p.V3}}),
 		Statistics: &known{store: g.store}, Directories: func() any { return nil }, Self: &Self{}, Pprof: true,
 		Metrics: http.NotFoundHandler(), Page: http.NotFoundHandler(),
 		SetLogLevel: func(string) bool { return true },
@@ -66,37 +67,40 @@ func withAllRoutes(t *testing.T, p access.Passwords) *rig {
 	return g
 }
 
+// pathsOf returns a path for each pattern of a route and of its sub-routers.
+func pathsOf(t *testing.T, route chi.Route) []string {
+	fill := strings.NewReplacer("*", "x", "{name}", "x").Replace
+	paths := []string{fill(route.Pattern)}
+	if route.SubRoutes != nil {
+		collection := strings.TrimSuffix(route.Pattern, "/*")
+		must.Succeed(t, chi.Walk(route.SubRoutes, func(_, pattern string, _ http.Handler, _ ...func(http.Handler) http.Handler) error {
+			paths = append(paths, collection, collection+fill(pattern))
+			return nil
+		}))
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
 func TestEveryRouteHasItsGuard(t *testing.T) {
 	need.NoRaceDetector(t)
 	for _, p := range []access.Passwords{{}, {V2: true}, {V3: true}, {V2: true, V3: true}} {
 		g := withAllRoutes(t, p)
-		for _, route := range g.handler.(*handler).router.(chi.Routes).Routes() {
+		for _, route := range RouterOf(g.handler).Routes() {
 			if row := access.RouteOf(route.Pattern); row.Read.Cost == 0 || row.Change.Cost == 0 {
 				t.Errorf("%s has no cost", route.Pattern)
 			}
-			path := strings.Replace(route.Pattern, "*", "x", 1)
-			for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE"} {
-				for _, login := range []string{"", "u:upw", "u:v3", "root:rpw", "root:v3"} {
-					status := g.as(login, method, path, "").Code
-					if status != 405 && (status == 401) == mayRequest(p, login, method+" "+path) {
-						t.Errorf("%+v, %q: %s %s: %d", p, login, method, path, status)
+			for _, path := range pathsOf(t, route) {
+				for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE"} {
+					for _, login := range []string{"", "u:upw", "u:v3", "root:rpw", "root:v3"} {
+						status := g.as(login, method, path, "").Code
+						if status != 405 && (status == 401) == mayRequest(p, login, method+" "+path) {
+							t.Errorf("%+v, %q: %s %s: %d", p, login, method, path, status)
+						}
 					}
 				}
 			}
 		}
-	}
-}
-
-func TestRouteWithoutAClassOrCostIsRefused(t *testing.T) {
-	h, w := newRig(t, Options{}).handler.(*handler), newRecorder()
-	h.guarded(access.RouteOf("/new"), http.NotFound, nil)(w, httptest.NewRequest("GET", "/new", nil))
-	if w.Code != 401 {
-		t.Error(w.Code)
-	}
-	w = newRecorder()
-	h.guarded(access.Route{Read: access.Rule{Class: access.Public}}, http.NotFound, nil)(w, httptest.NewRequest("GET", "/new", nil))
-	if w.Code != 503 {
-		t.Error(w.Code)
 	}
 }
 

@@ -82,11 +82,11 @@ var addedParameters = []addedParameter{
 }
 
 // added declares a parameter that sets one field. The parameter has its effect unless that field is zero.
-func added[T comparable](name string, e effect, parse func(string, *T) bool, field func(*additions) *T) addedParameter {
+func added[T comparable](name string, e effect, read func(string, *T) bool, field func(*additions) *T) addedParameter {
 	var zero T
 	return addedParameter{
 		name: name, effect: e,
-		set:   func(a *additions, value string) bool { return parse(value, field(a)) },
+		set:   func(a *additions, value string) bool { return read(value, field(a)) },
 		inUse: func(a *additions) bool { return *field(a) != zero },
 	}
 }
@@ -157,12 +157,6 @@ func (a *additions) targets() []eventhistory.Target {
 	return a.only
 }
 
-func parseFlag(text string, to *bool) bool {
-	b, err := strconv.ParseBool(text)
-	*to = b
-	return err == nil
-}
-
 func parseNegatedFlag(text string, to *bool) bool {
 	b, err := strconv.ParseBool(text)
 	*to = !b
@@ -185,12 +179,6 @@ func parseSearchText(text string, to *string) bool {
 	return text != ""
 }
 
-func parseCount(text string, to *int) bool {
-	n, err := strconv.ParseUint(text, 10, 31)
-	*to = int(n)
-	return err == nil && n > 0
-}
-
 func parseSeconds(text string, least time.Duration, to *time.Duration) bool {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if *to = time.Duration(min(n, math.MaxInt32)) * time.Second; err != nil {
@@ -210,7 +198,7 @@ func (a *additions) setHeartbeat(value string) bool {
 
 // addTarget takes one of the paths that a watch is narrowed to. A slash at the end stands for all that is below.
 func (a *additions) addTarget(value string) bool {
-	if !strings.HasPrefix(value, "/") || tooDeep(value, maxDepth) {
+	if !strings.HasPrefix(value, "/") || tooDeep(value, store.MaxElements) {
 		return false
 	}
 	t := eventhistory.Target{Path: path.Join(keysPrefix, value), Recursive: strings.HasSuffix(value, "/")}

@@ -56,21 +56,21 @@ func TestNoParameterOmitsKeysSilently(t *testing.T) {
 	const listing = "/v2/keys/?recursive=true"
 	all := strings.Count(g.do("GET", listing, "").Body.String(), `"key"`)
 	admitsGap := regexp.MustCompile(`"partial":true|"next":|"count":[1-9]`)
-	for _, p := range addedParameters {
+	for _, name := range AddedParameters() {
 		accepted := false
 		for _, value := range []string{"true", "false", "1", "3", "b", "/b", "base64"} {
-			w := g.do("GET", listing+"&"+p.name+"="+value, "")
+			w := g.do("GET", listing+"&"+name+"="+value, "")
 			if w.Code != 200 {
 				continue
 			}
 			accepted = true
 			body := w.Body.String()
 			if strings.Count(body, `"key"`) < all && !admitsGap.MatchString(body) {
-				t.Errorf("%s=%s omits keys, so declare it with filtersListing: %s", p.name, value, body)
+				t.Errorf("%s=%s omits keys, so declare it with filtersListing: %s", name, value, body)
 			}
 		}
 		if !accepted {
-			t.Errorf("this test needs a valid value for %s", p.name)
+			t.Errorf("this test needs a valid value for %s", name)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestConditionalRead(t *testing.T) {
 	}{{`"4"`, 304}, {`W/"4"`, 304}, {`"3", "4"`, 304}, {"*", 304}, {`"5"`, 200}, {`""`, 200}, {"", 200}} {
 		r := httptest.NewRequest("GET", "/v2/keys/a", nil)
 		r.Header.Set("If-None-Match", c.known)
-		w := newRecorder()
+		w := httptest.NewRecorder()
 		g.handler.ServeHTTP(w, r)
 		if w.Code != c.want || w.Header().Get("Etag") != `"4"` || (w.Body.Len() > 0) != (c.want == 200) {
 			t.Errorf("%s: %d %v %s", c.known, w.Code, w.Header(), w.Body)
@@ -137,7 +137,7 @@ func TestConditionalRead(t *testing.T) {
 	}
 	r := httptest.NewRequest("GET", "/v2/keys/d", nil)
 	r.Header.Set("If-None-Match", "*")
-	w := newRecorder()
+	w := httptest.NewRecorder()
 	if g.handler.ServeHTTP(w, r); w.Code != 200 || w.Header().Get("Etag") != "" {
 		t.Errorf("a directory: %d %v", w.Code, w.Header())
 	}

@@ -12,59 +12,28 @@ import (
 	"strconv"
 	"time"
 
-	"pando/auth"
 	"pando/internal/guard/access"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
-	"pando/store"
 )
 
+// History serves /v2/history and /v2/top, which tell what the clients of all members have done.
+type History struct {
+	Server  member
+	Cluster *audit.Cluster
+	Gate    *Gate
+	Now     func() time.Time
+}
+
 const (
-	historyRoute = "/v2/history"
-	topRoute     = "/v2/top"
 	// maxLast bounds the parameter last, whose records are kept in memory.
 	maxLast = 1000
 	// barrierPatience is how long a history waits for the leader. Without one it is still worth having.
 	barrierPatience = 2 * time.Second
 )
 
-// count finds the client of a request and counts the request for it. user is the name that its
-// password has proved, if any.
-func (h *handler) count(r *http.Request, user string) *traffic.Client {
-	if user == "" && r.TLS != nil && h.Guard.CertificatesNameUsers() {
-		user = certifiedName(r)
-	}
-	client := h.Clients.Client(traffic.Identity{
-		API: traffic.V2, Address: clientOf(r), User: user, ForwardedFor: traffic.LastForwarded(r.Header["X-Forwarded-For"]),
-	})
-	client.Requested()
-	return client
-}
-
-// requestBytes is about how long a request is without its header fields.
-func requestBytes(r *http.Request) int { return len(r.RequestURI) + int(max(r.ContentLength, 0)) }
-
-// recordRefusal records a request that has ended with an error, if that is a refusal. c is nil on
-// other routes than that of keys.
-func (h *handler) recordRefusal(r *http.Request, client *traffic.Client, c *store.Command, err error) {
-	if !errors.Is(err, auth.ErrDenied) {
-		return
-	}
-	if h.Guard.ExplainRefusal(h.Logger, access.V2, r); h.Audit == nil {
-		return
-	}
-	record := audit.Record{Action: r.Method, Key: r.URL.Path, User: credentialsOf(r).User}
-	if c != nil {
-		record.Flags, record.Key = audit.KeyV2, path.Join("/", clientKey(c.Path))
-		if c.Recursive && r.Method == http.MethodDelete {
-			record.Flags |= audit.Subtree
-		}
-	}
-	h.Audit.Refused(record, client)
-}
-
 // serveTop lists the busiest clients of all members, or else the members' recent warnings.
-func (h *handler) serveTop(w http.ResponseWriter, r *http.Request) error {
+func (h *History) serveTop(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Has("recent") {
 		return h.serveWarnings(w, r)
 	}
@@ -75,18 +44,18 @@ func (h *handler) serveTop(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (h *handler) serveWarnings(w http.ResponseWriter, r *http.Request) error {
+func (h *History) serveWarnings(w http.ResponseWriter, r *http.Request) error {
 	since, member, err := warningsQuery(r.URL.Query())
 	if err != nil {
-		return &Failure{Status: http.StatusBadRequest, Cause: err.Error()}
+		return &failureError{Status: http.StatusBadRequest, Cause: err.Error()}
 	}
 	writeJSON(w, http.StatusOK, h.Cluster.Warnings(r.Context(), since, member))
 	return nil
 }
 
-// earlyWarnings is the precheck that serves the warnings of a member that waits for its first leader.
+// earlyWarnings is the check that serves the warnings of a member that waits for its first leader.
 // The check of rights would wait for that leader too.
-func (h *handler) earlyWarnings(w http.ResponseWriter, r *http.Request) bool {
+func (h *History) earlyWarnings(w http.ResponseWriter, r *http.Request) bool {
 	since, member, err := warningsQuery(r.URL.Query())
 	if err != nil {
 		return true
@@ -115,22 +84,22 @@ func appendGaps(text []byte, gaps []audit.Gap) []byte {
 	return audit.AppendJSON(append(text, `,"gaps":`...), append([]audit.Gap{}, gaps...))
 }
 
-// serveHistory sends the records of all members that match a query, in bounded memory.
-func (h *handler) serveHistory(w http.ResponseWriter, r *http.Request) error {
+// serveRecords sends the records of all members that match a query, in bounded memory.
+func (h *History) serveRecords(w http.ResponseWriter, r *http.Request) error {
 	query, last, err := historyQuery(r.URL.RawQuery, h.Now())
 	if err != nil {
-		return &Failure{Status: http.StatusBadRequest, Cause: err.Error()}
+		return &failureError{Status: http.StatusBadRequest, Cause: err.Error()}
 	}
-	if query.Keys == audit.KeyV2 && !h.Guard.Serves(h.server.View(), access.WithV2) {
+	if query.Keys == audit.KeyV2 && !h.Gate.Guard.Serves(h.Server.View(), access.WithV2) {
 		return errNotServed
 	}
 	var gaps []audit.Gap
 	ctx, cancel := context.WithTimeout(r.Context(), barrierPatience)
 	defer cancel()
-	if h.server.ReadBarrier(ctx) != nil {
+	if h.Server.ReadBarrier(ctx) != nil {
 		gaps = append(gaps, audit.Gap{Message: "the member that was asked reaches no leader: the latest changes may be missing"})
 	}
-	if _, _, err := h.authorizeRoute(w, r, access.RouteOf(historyRoute)); err != nil { // by what is known now
+	if _, _, err := h.Gate.authorizeRoute(w, r, access.RouteOf("/v2/history")); err != nil { // by what is known now
 		return err
 	}
 	list := &lineList{out: &paced{w: w}, last: last, text: []byte(`{"records":[`)}

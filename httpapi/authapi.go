@@ -2,149 +2,114 @@ package httpapi
 
 import (
 	"bytes"
-	"context"
+	"encoding/json"
 	"net/http"
 	"strings"
-	"time"
+
+	"github.com/go-chi/chi/v5"
 
 	"pando/auth"
 	"pando/internal/guard/access"
 	"pando/store"
 )
 
-const (
-	usersRoute  = "/v2/auth/users"
-	rolesRoute  = "/v2/auth/roles"
-	enableRoute = "/v2/auth/enable"
+// Auth serves the users, the roles and the switch below /v2/auth.
+type Auth struct {
+	Server    member
+	Service   *auth.Service
+	Gate      *Gate
+	ClusterID uint64
+}
+
+// Users returns the router of /v2/auth/users.
+func (a *Auth) Users() chi.Router {
+	router := newCollection(a.ClusterID)
+	router.Get("/", a.listUsers)
+	router.Route("/{name}", func(user chi.Router) {
+		user.Get("/", a.named(a.getUser))
+		user.Put("/", a.named(a.putUser))
+		user.Delete("/", a.named(a.deleteUser))
+	})
+	return router
+}
+
+// Roles returns the router of /v2/auth/roles.
+func (a *Auth) Roles() chi.Router {
+	router := newCollection(a.ClusterID)
+	router.Get("/", a.listRoles)
+	router.Route("/{name}", func(role chi.Router) {
+		role.Get("/", a.named(a.getRole))
+		role.Put("/", a.named(a.putRole))
+		role.Delete("/", a.named(a.deleteRole))
+	})
+	return router
+}
+
+// named passes the name in the path to serve. As in etcd, even an empty response has the type JSON.
+func (a *Auth) named(serve func(w http.ResponseWriter, r *http.Request, name string) error) http.HandlerFunc {
+	return a.Gate.orMessage(func(w http.ResponseWriter, r *http.Request) error {
+		w.Header()["Content-Type"] = typeJSON
+		return serve(w, r, chi.URLParam(r, "name"))
+	})
+}
+
+// Checks come before the client's rights to Users and Roles.
+func (a *Auth) Checks() []precheck { return []precheck{a.capable, checkRecordPath} }
+
+var (
+	listMethods   = only(http.MethodGet)
+	recordMethods = only(http.MethodGet, http.MethodPut, http.MethodDelete)
 )
+
+// checkRecordPath refuses a path with more than a name, and a method that does not fit the path.
+func checkRecordPath(w http.ResponseWriter, r *http.Request) bool {
+	switch name := strings.Trim(chi.URLParam(r, "*"), "/"); {
+	case strings.Contains(name, "/"):
+		writeMessage(w, http.StatusBadRequest, "Invalid path")
+		return false
+	case name == "":
+		return listMethods(w, r)
+	}
+	return recordMethods(w, r)
+}
 
 // notCapable is told until the cluster has agreed on a version: only then it is known that all members check credentials.
 const notCapable = "Not capable of accessing auth feature during rolling upgrades."
 
-var (
-	onlyGet       = only(http.MethodGet)
-	recordMethods = only(http.MethodGet, http.MethodPut, http.MethodDelete)
-)
-
-// capable is the first precheck below /v2/auth: docs/dev/spec/cluster.md, section 9.1.
-func (h *handler) capable(w http.ResponseWriter, r *http.Request) bool {
-	if h.sendsElsewhere() { // a member that has not caught up may only lack the version
-		if err := h.awaitState(w, r); err != nil {
-			h.failMessage(w, r, err)
+// capable is the first check below /v2/auth: docs/dev/spec/cluster.md, section 9.1.
+func (a *Auth) capable(w http.ResponseWriter, r *http.Request) bool {
+	if a.Gate.sendsElsewhere() { // a member that has not caught up may only lack the version
+		if err := a.Gate.awaitState(w, r); err != nil {
+			a.Gate.failMessage(w, r, err)
 			return false
 		}
 	}
-	ok := h.server.View().ClusterVersion() != ""
+	ok := a.Server.View().ClusterVersion() != ""
 	if !ok {
 		writeMessage(w, http.StatusInternalServerError, notCapable)
 	}
 	return ok
 }
 
-// recordsPatience is how long a change of users or roles waits for the member to catch up.
-const recordsPatience = 2 * time.Second
-
-// catchUpWithRecords lets a change of users or roles see those that another member has acknowledged.
-// Without a quorum it is judged by what this member knows, as in etcd 2.3.
-func (h *handler) catchUpWithRecords(r *http.Request) {
-	if h.server.Leader() == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(detachedContext(r), recordsPatience)
-	defer cancel()
-	_ = h.server.ReadBarrier(ctx)
-}
-
-// orMessage answers with the error that serve returns, if any.
-func (h *handler) orMessage(serve func(w http.ResponseWriter, r *http.Request) error) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if err := serve(w, r); err != nil {
-			h.failMessage(w, r, err)
-		}
-	}
-}
-
 // serveEnable says whether requests need credentials, which anybody may ask, and changes it.
-func (h *handler) serveEnable(w http.ResponseWriter, r *http.Request) error {
-	if err := h.server.WaitReady(detachedContext(r)); err != nil {
+func (a *Auth) serveEnable(w http.ResponseWriter, r *http.Request) error {
+	if err := a.Server.WaitReady(detachedContext(r)); err != nil {
 		return err
 	}
-	h.setAuthHeaders(w)
+	setClusterID(w, a.ClusterID)
+	w.Header()["Content-Type"] = typeJSON
 	switch r.Method {
 	case http.MethodPut:
-		return h.Auth.Enable(access.Require(detachedContext(r), h.Auth.CanEnable), clientOf(r))
+		return a.Service.Enable(access.Require(detachedContext(r), a.Service.CanEnable), clientOf(r))
 	case http.MethodDelete:
-		return h.Auth.Disable(detachedContext(r), clientOf(r))
+		return a.Service.Disable(detachedContext(r), clientOf(r))
 	}
-	v := h.server.View()
+	v := a.Server.View()
 	v.CountAuthLookup()
 	writeJSON(w, http.StatusOK, struct {
 		Enabled bool `json:"enabled"`
 	}{v.AuthEnabled()})
 	return nil
-}
-
-// serveUsers serves the list of users and each of them.
-func (h *handler) serveUsers(w http.ResponseWriter, r *http.Request) error {
-	h.setAuthHeaders(w)
-	name := recordName(r, usersRoute)
-	switch {
-	case name == "":
-		h.listUsers(w)
-		return nil
-	case r.Method == http.MethodPut:
-		return h.putUser(w, r, name)
-	case r.Method == http.MethodDelete:
-		ctx := access.Require(detachedContext(r), func() error { return h.Auth.CanDeleteUser(name) })
-		return h.Auth.DeleteUser(ctx, clientOf(r), name)
-	}
-	return h.getUser(w, r, name)
-}
-
-// serveRoles serves the list of roles and each of them.
-func (h *handler) serveRoles(w http.ResponseWriter, r *http.Request) error {
-	h.setAuthHeaders(w)
-	name := recordName(r, rolesRoute)
-	switch {
-	case name == "":
-		writeJSON(w, http.StatusOK, struct {
-			Roles []auth.Role `json:"roles"`
-		}{h.Auth.Roles(h.server.View())})
-		return nil
-	case r.Method == http.MethodPut:
-		return h.putRole(w, r, name)
-	case r.Method == http.MethodDelete:
-		return h.Auth.DeleteRole(detachedContext(r), clientOf(r), name)
-	}
-	role, err := h.Auth.Role(h.server.View(), name)
-	if err == nil {
-		writeJSON(w, http.StatusOK, role)
-	}
-	return err
-}
-
-// recordName is the user or role that a clean path below route names, "" for the list of them.
-func recordName(r *http.Request, route string) string {
-	return strings.Trim(strings.TrimPrefix(r.URL.Path, route), "/")
-}
-
-// records is the precheck of path and method below route.
-func records(route string) precheck {
-	return func(w http.ResponseWriter, r *http.Request) bool {
-		switch name := recordName(r, route); {
-		case strings.Contains(name, "/"):
-			writeMessage(w, http.StatusBadRequest, "Invalid path")
-			return false
-		case name == "":
-			return onlyGet(w, r)
-		}
-		return recordMethods(w, r)
-	}
-}
-
-func (h *handler) setAuthHeaders(w http.ResponseWriter) {
-	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
-	w.Header()["Content-Type"] = typeJSON
 }
 
 // userDocument is a user as it is shown.
@@ -154,10 +119,10 @@ type userDocument struct {
 }
 
 // userDocument shows a user with the roles that exist. The error tells of the first one that does not.
-func (h *handler) userDocument(v *store.View, u auth.User) (shown userDocument, missing error) {
+func (a *Auth) userDocument(v *store.View, u auth.User) (shown userDocument, missing error) {
 	shown.User = u.User
 	for _, name := range u.Roles {
-		role, err := h.Auth.Role(v, name)
+		role, err := a.Service.Role(v, name)
 		if err == nil {
 			shown.Roles = append(shown.Roles, role)
 		} else if missing == nil {
@@ -168,11 +133,11 @@ func (h *handler) userDocument(v *store.View, u auth.User) (shown userDocument, 
 }
 
 // listUsers leaves out roles that do not exist.
-func (h *handler) listUsers(w http.ResponseWriter) {
-	v := h.server.View()
+func (a *Auth) listUsers(w http.ResponseWriter, _ *http.Request) {
+	v := a.Server.View()
 	var list []userDocument // null if there is none
-	for _, u := range h.Auth.Users(v) {
-		shown, _ := h.userDocument(v, u)
+	for _, u := range a.Service.Users(v) {
+		shown, _ := a.userDocument(v, u)
 		list = append(list, shown)
 	}
 	writeJSON(w, http.StatusOK, struct {
@@ -182,9 +147,9 @@ func (h *handler) listUsers(w http.ResponseWriter) {
 
 // getUser shows one user. With ?roles=names, which the reference does not know, these are the names of the roles, whether they
 // exist or not; without it, a user with a role that does not exist is not shown.
-func (h *handler) getUser(w http.ResponseWriter, r *http.Request, name string) error {
-	v := h.server.View()
-	u, err := h.Auth.User(v, name)
+func (a *Auth) getUser(w http.ResponseWriter, r *http.Request, name string) error {
+	v := a.Server.View()
+	u, err := a.Service.User(v, name)
 	if err != nil {
 		return err
 	}
@@ -192,14 +157,14 @@ func (h *handler) getUser(w http.ResponseWriter, r *http.Request, name string) e
 		writeJSON(w, http.StatusOK, auth.User{User: u.User, Roles: u.Roles})
 		return nil
 	}
-	shown, err := h.userDocument(v, u)
+	shown, err := a.userDocument(v, u)
 	if err == nil {
 		writeJSON(w, http.StatusOK, shown)
 	}
 	return err
 }
 
-func (h *handler) putUser(w http.ResponseWriter, r *http.Request, name string) error {
+func (a *Auth) putUser(w http.ResponseWriter, r *http.Request, name string) error {
 	var in auth.User
 	if err := readDocument(w, r, &in); err != nil {
 		return err
@@ -207,14 +172,33 @@ func (h *handler) putUser(w http.ResponseWriter, r *http.Request, name string) e
 	if in.User != name {
 		return &auth.Error{Status: http.StatusBadRequest, Message: "User JSON name does not match the name in the URL"}
 	}
-	out, created, err := h.Auth.PutUser(detachedContext(r), clientOf(r), in)
+	out, created, err := a.Service.PutUser(detachedContext(r), clientOf(r), in)
 	if err == nil {
 		writeJSON(w, statusIf(created), out)
 	}
 	return err
 }
 
-func (h *handler) putRole(w http.ResponseWriter, r *http.Request, name string) error {
+func (a *Auth) deleteUser(_ http.ResponseWriter, r *http.Request, name string) error {
+	ctx := access.Require(detachedContext(r), func() error { return a.Service.CanDeleteUser(name) })
+	return a.Service.DeleteUser(ctx, clientOf(r), name)
+}
+
+func (a *Auth) listRoles(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, struct {
+		Roles []auth.Role `json:"roles"`
+	}{a.Service.Roles(a.Server.View())})
+}
+
+func (a *Auth) getRole(w http.ResponseWriter, _ *http.Request, name string) error {
+	role, err := a.Service.Role(a.Server.View(), name)
+	if err == nil {
+		writeJSON(w, http.StatusOK, role)
+	}
+	return err
+}
+
+func (a *Auth) putRole(w http.ResponseWriter, r *http.Request, name string) error {
 	var in auth.Role
 	if err := readDocument(w, r, &in); err != nil {
 		return err
@@ -222,21 +206,25 @@ func (h *handler) putRole(w http.ResponseWriter, r *http.Request, name string) e
 	if in.Role != name {
 		return &auth.Error{Status: http.StatusBadRequest, Message: "Role JSON name does not match the name in the URL"}
 	}
-	out, created, err := h.Auth.PutRole(detachedContext(r), clientOf(r), in)
+	out, created, err := a.Service.PutRole(detachedContext(r), clientOf(r), in)
 	if err == nil {
 		writeJSON(w, statusIf(created), out)
 	}
 	return err
 }
 
+func (a *Auth) deleteRole(_ http.ResponseWriter, r *http.Request, name string) error {
+	return a.Service.DeleteRole(detachedContext(r), clientOf(r), name)
+}
+
 // readDocument reads a body, of whatever content type. What follows the first document in it does not count.
-func readDocument[T any](w http.ResponseWriter, r *http.Request, into *T) error {
+func readDocument(w http.ResponseWriter, r *http.Request, into any) error {
 	text, err := smallBody(w, r)
 	if err == errTooLong {
-		return &auth.Error{Status: http.StatusRequestEntityTooLarge, Message: causeTooLarge}
+		return &auth.Error{Status: http.StatusRequestEntityTooLarge, Message: err.Error()}
 	}
 	if err == nil {
-		err = decodeFirstJSON(bytes.NewReader(text), into)
+		err = json.NewDecoder(bytes.NewReader(text)).Decode(into)
 	}
 	if err != nil {
 		return &auth.Error{Status: http.StatusBadRequest, Message: "Invalid JSON in request body."}

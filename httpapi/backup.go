@@ -11,43 +11,48 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/guard/access"
-	"pando/internal/host/pace"
 	"pando/internal/ports/ability"
 )
 
-const snapshotRoute = "/v2/snapshot"
-
-// Backup is a consistent state of everything, on its way to a client as the bytes of a .snap file.
-type Backup interface {
-	// Index is the etcd index of that state.
-	Index() uint64
-	// Size is how many bytes WriteTo writes.
-	Size() int64
-	WriteTo(w io.Writer) (int64, error)
-	// Close lets go of that state.
-	Close() error
+// Snapshots serves /v2/snapshot.
+type Snapshots struct {
+	Take      func() (Snapshot, error)
+	Remote    bool // any machine may ask while authentication is off
+	Gate      *Gate
+	ClusterID uint64
 }
 
-// serveSnapshot sends all keys, hidden ones too, with users, roles and the hashes of their passwords: to the role root alone
-// or, where authentication is off, to this machine alone, unless RemoteBackups opens it.
-func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
-	if !h.Guard.Now().Any() && !h.RemoteBackups && !fromThisMachine(r) {
+// Snapshot is httpapi.Backup.
+type Snapshot interface {
+	io.WriterTo
+	io.Closer
+	Index() uint64
+	Size() int64
+}
+
+// unixClient is the address of all clients that come through a unix socket.
+const unixClient = "@"
+
+// Serve sends all keys, hidden ones too, with users, roles and the hashes of their passwords: to the role root alone
+// or, where authentication is off, to this machine alone, unless Remote opens it.
+func (s *Snapshots) Serve(w http.ResponseWriter, r *http.Request) error {
+	if !s.Gate.Guard.Now().Any() && !s.Remote && !fromThisMachine(r) {
 		writeMessage(w, http.StatusForbidden, "while authentication is off, a snapshot is only sent to the machine of the server; "+
 			"--remote-backups opens it to everybody who can reach this port")
 		return nil
 	}
-	v := h.server.View()
-	b, err := h.Backup()
+	v := s.Gate.Server.View()
+	b, err := s.Take()
 	if err != nil {
 		return err
 	}
 	defer func() {
 		if err := b.Close(); err != nil {
-			h.Logger.Warn("cannot release a snapshot", zap.Error(err))
+			s.Gate.Logger.Warn("cannot release a snapshot", zap.Error(err))
 		}
 	}()
 	// Passwords may have been switched on since the request was admitted.
-	if _, _, err := h.authorizeRoute(w, r, access.RouteOf(snapshotRoute)); err != nil {
+	if _, _, err := s.Gate.authorizeRoute(w, r, access.RouteOf("/v2/snapshot")); err != nil {
 		return err
 	}
 	header, index := w.Header(), decimal(b.Index())
@@ -55,17 +60,17 @@ func (h *handler) serveSnapshot(w http.ResponseWriter, r *http.Request) error {
 	header["Content-Length"] = []string{strconv.FormatInt(b.Size(), 10)}
 	header["Content-Disposition"] = []string{`attachment; filename="pando-` + index + `.snap"`}
 	header["X-Etcd-Index"] = []string{index}
-	header["X-Etcd-Cluster-Id"] = h.clusterID
+	setClusterID(w, s.ClusterID)
 	if r.Method == http.MethodHead {
 		return nil
 	}
 	if b, ok := b.(ability.GrowingBackup); ok {
-		defer h.Budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
+		defer s.Gate.Budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
 	}
-	w, release := h.pin(w, r, v, "/", b.Size())
+	w, release := s.Gate.pin(w, r, v, "/", b.Size())
 	defer release()
 	if _, err := b.WriteTo(&paced{w: w}); err != nil {
-		h.Logger.Info("a client did not read the whole snapshot", zap.String("remote", r.RemoteAddr), zap.Error(err))
+		s.Gate.Logger.Info("a client did not read the whole snapshot", zap.String("remote", r.RemoteAddr), zap.Error(err))
 		panic(http.ErrAbortHandler) // it must not look whole
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
@@ -84,23 +89,4 @@ func isOwnAddress(ip net.IP) bool {
 		network, ok := a.(*net.IPNet)
 		return ok && network.IP.Equal(ip)
 	})
-}
-
-// paced gives each piece of a response its deadline.
-type paced struct {
-	w        http.ResponseWriter
-	schedule pace.Schedule
-}
-
-func (p *paced) Write(b []byte) (written int, err error) {
-	for piece := range slices.Chunk(b, pace.MaxUnsent) {
-		// The error is ignored, because only connections support deadlines.
-		_ = http.NewResponseController(p.w).SetWriteDeadline(p.schedule.Next(len(piece), paceTimeout))
-		n, err := p.w.Write(piece)
-		written += n
-		if err != nil {
-			return written, err
-		}
-	}
-	return written, nil
 }

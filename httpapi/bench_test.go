@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"pando/eventhistory"
 	"pando/store"
 )
 
@@ -52,7 +51,7 @@ func (w *whole) Whole() (all string) {
 // sizes are those between which a GET and a PUT must not get dearer.
 var sizes = []int{1000, 1_000_000}
 
-func (g *rig) fill(keys int) {
+func fillTree(g *rig, keys int) {
 	for i := range keys {
 		g.store.Apply(1, 1, store.Command{Method: store.MethodPut, Path: fmt.Sprintf("/1/d%d/%d", i/1000, i), Val: strings.Repeat("v", 100)})
 	}
@@ -62,7 +61,7 @@ func (g *rig) fill(keys int) {
 func BenchmarkGet(b *testing.B) {
 	for _, keys := range sizes {
 		g := newRig(b, Options{})
-		g.fill(keys)
+		fillTree(g, keys)
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) { benchmark(b, g, "GET", "/v2/keys/d0/500", "") })
 	}
 }
@@ -78,7 +77,7 @@ func (l *lean) SetFields(lines []byte) { l.fields = lines }
 
 func BenchmarkGetOnEachRoute(b *testing.B) {
 	g := newRig(b, Options{})
-	g.fill(sizes[0])
+	fillTree(g, sizes[0])
 	for _, route := range []string{"keys", "raw"} {
 		b.Run(route, func(b *testing.B) {
 			r, w := httptest.NewRequest("GET", "/v2/"+route+"/d0/500", nil), &lean{}
@@ -93,7 +92,7 @@ func BenchmarkGetOnEachRoute(b *testing.B) {
 func BenchmarkPut(b *testing.B) {
 	for _, keys := range sizes {
 		g := newRig(b, Options{})
-		g.fill(keys)
+		fillTree(g, keys)
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) {
 			benchmark(b, g, "PUT", "/v2/keys/d0/500", "value="+strings.Repeat("v", 100))
 		})
@@ -104,49 +103,12 @@ func BenchmarkPutWithTTL(b *testing.B) {
 	benchmark(b, newRig(b, Options{}), "PUT", "/v2/keys/lock", "value=holder&ttl=30")
 }
 
-// BenchmarkEncode is the bytes of answers alone: of a write, and of a listing for each of its keys.
-func BenchmarkEncode(b *testing.B) {
-	value := "some value with \"quotes\" in it"
-	b.Run("event", func(b *testing.B) {
-		node := eventhistory.Node{Key: "/1/some/key", Value: &value, ModifiedIndex: 123_456, CreatedIndex: 123_456}
-		e := encoder{buf: make([]byte, 0, 1<<10)}
-		b.ReportAllocs()
-		for b.Loop() {
-			e.buf = e.buf[:0]
-			e.event(&eventhistory.Event{Action: "set", Node: node, PrevNode: &node})
-		}
-	})
-	b.Run("listing", func(b *testing.B) {
-		const keys = 1000
-		g := newRig(b, Options{})
-		g.fill(keys)
-		dir, _ := g.View().Lookup("/1/d0")
-		e := encoder{buf: make([]byte, 0, 1<<20)}
-		b.ReportAllocs()
-		for b.Loop() {
-			e.buf = e.buf[:0]
-			e.topNode(dir, "/d0", true, nil)
-		}
-		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/keys, "ns/key")
-	})
-}
-
 func BenchmarkList(b *testing.B) {
 	g := newRig(b, Options{})
 	for i := range 10_000 {
 		g.do("PUT", fmt.Sprintf("/v2/keys/d/%d", i), "value=some+value")
 	}
 	benchmark(b, g, "GET", "/v2/keys?recursive=true&sorted=true", "")
-}
-
-func BenchmarkParse(b *testing.B) {
-	f := &form{pairs: "value=" + strings.Repeat("v", 100) + "&ttl=30&prevIndex=123"}
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := parse("PUT", "/some/key", "", f, testTime); err != nil {
-			b.Fatal(err)
-		}
-	}
 }
 
 // BenchmarkSocketGet includes net/http, and a client on the same processor. In package front is what most requests go through.

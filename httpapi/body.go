@@ -12,18 +12,17 @@ import (
 	"time"
 
 	"pando/internal/guard/budget"
+	"pando/internal/host/pace"
 	"pando/internal/ports/ability"
 	"pando/store"
 )
 
-// The causes of error 210 for a body that is too long and of error 300 when bodyBudget is used up.
 const (
+	// causeTooLarge is the cause of error 210 for a body that is too long.
 	causeTooLarge = "http: POST too large"
-	causeTooMany  = "etcdserver: too many requests"
+	// maxDiscard is how much of a refused body is read.
+	maxDiscard = 10 << 20
 )
-
-// chunkSize is how much of a body or an answer is in memory for its own sake.
-const chunkSize = 32 << 10
 
 // shortBody is the longest body that gets all its memory when its first chunk has arrived.
 const shortBody = 4 * chunkSize
@@ -45,7 +44,7 @@ type body struct {
 // take reserves n more bytes.
 func (b *body) take(n int64) error {
 	if !b.budget.take(n) {
-		return &Failure{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
+		return &failureError{Status: http.StatusServiceUnavailable, Cause: causeTooMany}
 	}
 	if b.hold == nil {
 		b.hold = &budget.Hold{Account: b.shared.Account(b.r.Context())}
@@ -58,7 +57,12 @@ func (b *body) take(n int64) error {
 	return nil
 }
 
-func (b *body) release() { b.giveBack(b.reserved) }
+// release gives back all reserved memory, and returns its size. It may be called again.
+func (b *body) release() (size int64) {
+	size = b.reserved
+	b.giveBack(size)
+	return size
+}
 
 // giveBack returns a part of the memory to the budget.
 func (b *body) giveBack(n int64) {
@@ -168,13 +172,13 @@ func (b *body) unpack(r io.Reader, what string, max int64) (string, error) {
 	}, max)
 }
 
-// startReadDeadline gives the client paceTimeout for the next piece of its body. It is called for
+// startReadDeadline gives the client pace.Timeout for the next piece of its body. It is called for
 // every request with a body, even if nobody reads that: net/http reads the rest of a body before it
 // answers, and would wait for ever. The deadline is not cleared if a body is given up; the next
 // request gets its own.
 func startReadDeadline(w http.ResponseWriter) {
 	// The error is ignored, because only connections support deadlines.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(paceTimeout))
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(pace.Timeout))
 }
 
 // clearReadDeadline is called when the body has been read. From then on the client may be silent
@@ -232,6 +236,7 @@ func (b *bodyReader) discard() error {
 	return tooLarge()
 }
 
+// errTooLong is the error of smallBody for a long body.
 var errTooLong = errors.New(causeTooLarge)
 
 // smallBody returns the body of a request that is not on the keys API. If the body is longer than a

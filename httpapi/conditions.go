@@ -2,21 +2,9 @@ package httpapi
 
 import (
 	"net/http"
-	"strings"
 
 	"pando/store"
 )
-
-const causePrevTag = `"prevTag" is compared only in a transaction: send the operation to ` + txnRoute
-
-// conditionHeaders make a write conditional (RFC 9110, section 13.1). If-Unmodified-Since does not,
-// because nothing here has a modification date.
-var conditionHeaders = [...]string{"If-Match", "If-None-Match"}
-
-// conditionOf returns the value of a condition header. An empty header is the same as none.
-func conditionOf(r *http.Request, name string) string {
-	return strings.Trim(strings.Join(r.Header[name], ","), ", ")
-}
 
 // addConditions turns the conditions in the headers of a write into those of its command, and
 // reports whether there are any. It refuses what a command cannot express.
@@ -78,15 +66,4 @@ func asFailedCondition(e *store.Error) *store.Error {
 		return e
 	}
 	return store.NewError(store.CodeCompareFailed, "["+e.Message+": "+clientKey(e.Cause)+"]", e.Index)
-}
-
-// unconditional is the precheck of all routes but the keys: nothing that they change has an ETag.
-func unconditional(w http.ResponseWriter, r *http.Request) bool {
-	for _, name := range conditionHeaders {
-		if conditionOf(r, name) != "" && !isRead(r) {
-			writeMessage(w, http.StatusPreconditionFailed, name+" cannot be compared on this route")
-			return false
-		}
-	}
-	return true
 }

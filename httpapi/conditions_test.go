@@ -69,7 +69,7 @@ func TestNoConditionIsIgnored(t *testing.T) {
 		if name, value, given := strings.Cut(c.header, ": "); given {
 			r.Header.Set(name, value)
 		}
-		w, before := newRecorder(), g.View().Index
+		w, before := httptest.NewRecorder(), g.View().Index
 		g.handler.ServeHTTP(w, r)
 		written, advised := g.View().Index != before, strings.Contains(w.Body.String(), txnRoute)
 		if w.Code != c.want || written != (c.want < 300) || c.want == 400 && !advised {

@@ -19,6 +19,7 @@ var (
 // is "*" alone. The zero value gives them to nobody.
 type cors []string
 
+// newCORS reads the origins of the setting --cors.
 func newCORS(list []string) (c cors) {
 	for _, o := range list {
 		o = strings.TrimSpace(o)
@@ -32,6 +33,7 @@ func newCORS(list []string) (c cors) {
 	return c
 }
 
+// set adds the CORS headers to h if the origin of a request is admitted.
 func (c cors) set(h http.Header, r *http.Request) {
 	if len(c) > 0 {
 		c.allow(h, c.find(r), isRaw(r.URL.Path))
@@ -54,16 +56,4 @@ func (c cors) allow(h http.Header, origin int, raw bool) {
 	if raw {
 		h["Access-Control-Allow-Headers"], h["Access-Control-Expose-Headers"] = corsRawHeaders, corsRawExposed
 	}
-}
-
-// WithCORS adds the CORS headers of a client port to what h answers, and answers OPTIONS itself, as the client port does. For
-// h that is none: a proxy.
-func WithCORS(origins []string, h http.Handler) http.Handler {
-	c := newCORS(origins)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c.set(w.Header(), r)
-		if r.Method != http.MethodOptions {
-			h.ServeHTTP(w, r)
-		}
-	})
 }

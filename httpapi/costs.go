@@ -6,16 +6,15 @@ import (
 
 	"pando/internal/guard/access"
 	"pando/internal/guard/turns"
-	"pando/store"
 )
 
 // enter waits for a place of a cost. user is the name that the client has proved, if any.
-func (h *handler) enter(r *http.Request, cost access.Cost, user string) (leave func(), err error) {
-	leave, err = h.Guard.Enter(r.Context(), cost, func() turns.Client {
+func (g *Gate) enter(r *http.Request, cost access.Cost, user string) (leave func(), err error) {
+	leave, err = g.Guard.Enter(r.Context(), cost, func() turns.Client {
 		who := credentialsOf(r)
-		refusal := h.Guard.AllowRoot(r.Context(), who)
-		if user == "" && h.Guard.WasGuess(who.User, refusal) { // the wait tells whether it was right
-			h.recordRefusal(r, h.count(r, ""), nil, refusal)
+		refusal := g.Guard.AllowRoot(r.Context(), who)
+		if user == "" && g.Guard.WasGuess(who.User, refusal) { // the wait tells whether it was right
+			g.recordRefusal(r, g.count(r, ""), nil, refusal)
 		}
 		return turns.Client{Address: who.From, User: user, Root: refusal == nil}
 	})
@@ -26,32 +25,31 @@ func (h *handler) enter(r *http.Request, cost access.Cost, user string) (leave f
 	if cost == access.Moment || cost == access.Replay {
 		cause += " for the past"
 	}
-	return nil, &Failure{Status: http.StatusServiceUnavailable, Cause: cause}
+	return nil, &failureError{Status: http.StatusServiceUnavailable, Cause: cause}
 }
 
-// inTurn calls f once the request has a place. It leaves the class Keys to the handler, which first
-// checks the rights to the key.
-func (h *handler) inTurn(w http.ResponseWriter, r *http.Request, route access.Route, user string, f http.HandlerFunc) {
+// inTurn calls next once the request has a place. It leaves the class Keys to the handler, which first
+// checks the rights to the key. After an error, nothing has been answered yet.
+func (g *Gate) inTurn(w http.ResponseWriter, r *http.Request, route access.Route, user string, next http.Handler) error {
 	rule := ruleOf(route, r)
 	if rule.Cost.Free() || rule.Class == access.Keys {
-		f(w, r)
-		return
+		next.ServeHTTP(w, r)
+		return nil
 	}
-	leave, err := h.enter(r, rule.Cost, user)
-	if err == nil {
-		defer leave()
-		_, _, err = h.authorizeRoute(w, r, route) // the rules may have changed during the wait
+	leave, err := g.enter(r, rule.Cost, user)
+	if err != nil {
+		return err
 	}
-	switch {
-	case err != nil && IsPast(r.URL.Path):
-		h.fail(w, r, err)
-	case err != nil:
-		h.failMessage(w, r, err)
-	case rule.Cost.Streams():
-		f(h.whilePlaced(w, r, rule.Cost), r)
-	default:
-		f(leavingWriter{w, leave}, r)
+	defer leave()
+	if _, _, err := g.authorizeRoute(w, r, route); err != nil { // the rules may have changed during the wait
+		return err
 	}
+	if rule.Cost.Streams() {
+		next.ServeHTTP(g.whilePlaced(w, r, rule.Cost), r)
+	} else {
+		next.ServeHTTP(LeaveOnWrite(w, leave), r)
+	}
+	return nil
 }
 
 // placedWriter is the response of a request that keeps its place while it writes.
@@ -61,10 +59,10 @@ type placedWriter struct {
 }
 
 // whilePlaced returns a writer that fails if its client has stalled, and another request needs the place.
-func (h *handler) whilePlaced(w http.ResponseWriter, r *http.Request, cost access.Cost) placedWriter {
-	pinned, account := &pinnedWriter{ResponseWriter: w}, h.Budget.Account(r.Context())
+func (g *Gate) whilePlaced(w http.ResponseWriter, r *http.Request, cost access.Cost) placedWriter {
+	pinned, account := &pinnedWriter{ResponseWriter: w}, g.Budget.Account(r.Context())
 	abort := func() { account.CutOrAbort(turns.WhyAborted, r.RemoteAddr, pinned.abort) }
-	return placedWriter{pinned, func() func() { return h.Guard.Writing(cost, abort) }}
+	return placedWriter{pinned, func() func() { return g.Guard.Writing(cost, abort) }}
 }
 
 // Write implements http.ResponseWriter.
@@ -77,7 +75,12 @@ func (w placedWriter) Write(p []byte) (int, error) {
 // Unwrap lets http.ResponseController through.
 func (w placedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// leavingWriter gives up a place when the answer begins.
+// LeaveOnWrite returns a writer that gives up a place when the response begins. It calls leave
+// before each write.
+func LeaveOnWrite(w http.ResponseWriter, leave func()) http.ResponseWriter {
+	return leavingWriter{w, leave}
+}
+
 type leavingWriter struct {
 	http.ResponseWriter
 	leave func()
@@ -91,13 +94,3 @@ func (w leavingWriter) Write(p []byte) (int, error) {
 
 // Unwrap lets http.ResponseController through.
 func (w leavingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-
-// searches reports whether a read walks much of the tree without sending it. Other reads go at the
-// pace of their clients, and end at the first write after those have left.
-func searches(c *store.Command, a *additions, n *store.Node) bool {
-	if a != nil && a.findValue != "" && memoryOf(n) > restAfterBytes {
-		return true
-	}
-	silent := c.Method == http.MethodHead || a != nil && a.search.asked()
-	return silent && (n.Len() > restAfter || c.Recursive && n.Below().Nodes > restAfter)
-}

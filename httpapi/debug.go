@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -14,36 +15,43 @@ import (
 	"go.uber.org/zap"
 )
 
+// Debug serves /debug/vars and /config/local/log.
+type Debug struct {
+	EngineStatus func(context.Context) (json.RawMessage, error) // may be nil
+	SetLogLevel  func(name string) (known bool)
+	Logger       *zap.Logger
+}
+
 // serveLogLevel sets the level for as long as the process runs.
-func (h *handler) serveLogLevel(w http.ResponseWriter, r *http.Request) {
+func (d *Debug) serveLogLevel(w http.ResponseWriter, r *http.Request) {
 	const longest = 4 << 10 // of a body, in bytes
 	var in struct{ Level string }
-	err := decodeFirstJSON(io.LimitReader(r.Body, longest), &in)
+	err := json.NewDecoder(io.LimitReader(r.Body, longest)).Decode(&in)
 	if err != nil {
 		abortIfTimedOut(err)
 		writeMessage(w, http.StatusBadRequest, "Invalid json body")
 		return
 	}
-	if !h.SetLogLevel(in.Level) {
+	if !d.SetLogLevel(in.Level) {
 		writeMessage(w, http.StatusBadRequest, "Invalid log level "+in.Level)
 		return
 	}
-	h.Logger.Info("log level changed", zap.String("level", in.Level), zap.String("remote", r.RemoteAddr))
+	d.Logger.Info("log level changed", zap.String("level", in.Level), zap.String("remote", r.RemoteAddr))
 	w.WriteHeader(http.StatusNoContent)
 }
 
 // serveVars answers as package expvar does, with etcd's names. It is written by hand because expvar is one for the process,
 // and there may be several servers in it.
-func (h *handler) serveVars(w http.ResponseWriter, r *http.Request) {
+func (d *Debug) serveVars(w http.ResponseWriter, r *http.Request) {
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		h.Logger.Debug("cannot read the limit of open files", zap.Error(err))
+		d.Logger.Debug("cannot read the limit of open files", zap.Error(err))
 	}
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
-	engine, err := h.engine(r)
+	engine, err := d.engine(r)
 	if err != nil && !errors.Is(err, r.Context().Err()) {
-		h.Logger.Debug("raft status unavailable", zap.Error(err))
+		d.Logger.Debug("raft status unavailable", zap.Error(err))
 	}
 	w.Header()["Content-Type"] = []string{"application/json; charset=utf-8"}
 	separator := "{\n"
@@ -53,7 +61,7 @@ func (h *handler) serveVars(w http.ResponseWriter, r *http.Request) {
 	}{{"cmdline", os.Args}, {"file_descriptor_limit", files.Cur}, {"memstats", memory}, {"raft.status", engine}} {
 		text, err := json.Marshal(v.value)
 		if err != nil {
-			h.Logger.Error("cannot encode a variable of /debug/vars", zap.String("name", v.name), zap.Error(err))
+			d.Logger.Error("cannot encode a variable of /debug/vars", zap.String("name", v.name), zap.Error(err))
 			text = []byte("null")
 		}
 		_, _ = io.WriteString(w, separator+`"`+v.name+`": `+string(text))
@@ -63,20 +71,18 @@ func (h *handler) serveVars(w http.ResponseWriter, r *http.Request) {
 }
 
 // engine is the state of the replication engine as JSON, null if it cannot be had.
-func (h *handler) engine(r *http.Request) (json.RawMessage, error) {
-	if h.EngineStatus == nil {
+func (d *Debug) engine(r *http.Request) (json.RawMessage, error) {
+	if d.EngineStatus == nil {
 		return nil, nil
 	}
-	return h.EngineStatus(r.Context())
+	return d.EngineStatus(r.Context())
 }
-
-const pprofPath = "/debug/pprof"
 
 // serveProfile serves the profiles of the whole process. Nothing else may reach the handlers: one of them holds a processor
 // for as long as it is told to.
 func serveProfile(w http.ResponseWriter, r *http.Request) {
 	var serve http.HandlerFunc
-	switch name := strings.TrimPrefix(r.URL.Path, pprofPath); name {
+	switch name := strings.TrimPrefix(r.URL.Path, "/debug/pprof"); name {
 	case "", "/":
 		serve = pprof.Index
 	case "/cmdline":
@@ -93,5 +99,5 @@ func serveProfile(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	allow(serve, http.MethodGet, http.MethodPost)(w, r)
+	only(http.MethodGet, http.MethodPost).Then(serve).ServeHTTP(w, r)
 }

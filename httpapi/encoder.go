@@ -100,7 +100,7 @@ func (e *encoder) send() {
 	if e.err == nil && !e.head {
 		if e.pace != nil {
 			// The error is ignored, because only connections support deadlines.
-			_ = e.pace.SetWriteDeadline(e.schedule.Next(len(e.buf), paceTimeout))
+			_ = e.pace.SetWriteDeadline(e.schedule.Next(len(e.buf), pace.Timeout))
 		}
 		_, e.err = e.out.Write(e.buf)
 	}

@@ -1,23 +1,18 @@
 package httpapi
 
-import (
-	"net/http"
-	"slices"
-	"strings"
-)
+import "net/http"
 
-// enrollmentRoutes are those of `pando token` and `pando cert`.
-var enrollmentRoutes = []string{"/v2/tokens", "/v2/tokens/*", "/v2/certificates", "/v2/certificates/*"}
-
-func isEnrollment(r *http.Request) bool {
-	return slices.ContainsFunc(enrollmentRoutes, func(route string) bool { return strings.HasPrefix(r.URL.Path, route) })
+// Enrollment serves /v2/tokens and /v2/certificates, the routes of `pando token` and `pando cert`.
+type Enrollment struct {
+	Answer    func(*http.Request) (any, error)
+	ClusterID uint64
 }
 
-// serveEnrollment answers with what Options.Enrollment returns.
-func (h *handler) serveEnrollment(w http.ResponseWriter, r *http.Request) error {
-	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
+// Serve sends the result of Answer as JSON.
+func (e *Enrollment) Serve(w http.ResponseWriter, r *http.Request) error {
+	setClusterID(w, e.ClusterID)
 	w.Header().Set("Cache-Control", "no-store")
-	body, err := h.Enrollment(r)
+	body, err := e.Answer(r)
 	if err == nil {
 		writeJSON(w, http.StatusOK, body)
 	}

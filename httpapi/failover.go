@@ -12,39 +12,16 @@ import (
 )
 
 // sendsElsewhere reports whether a client that this member refuses should try another member.
-func (h *handler) sendsElsewhere() bool {
-	server, ok := h.server.(ability.FailoverServer)
+func (g *Gate) sendsElsewhere() bool {
+	server, ok := g.Server.(ability.FailoverServer)
 	return ok && server.SendsElsewhere()
 }
 
-// recommends reports whether this member cannot serve, and another member is the best choice for its clients.
-func (h *handler) recommends(id uint64) bool {
-	server, ok := h.server.(ability.FailoverServer)
-	return ok && server.SendsElsewhere() && server.LastLeader() == id
-}
-
 // failOver is called before a failure is written. It makes the client leave a member that cannot serve.
-func (h *handler) failOver(w http.ResponseWriter, r *http.Request, failure *Failure) {
-	if failure.Status == http.StatusServiceUnavailable && h.sendsElsewhere() {
+func (g *Gate) failOver(w http.ResponseWriter, r *http.Request, failure *failureError) {
+	if failure.Status == http.StatusServiceUnavailable && g.sendsElsewhere() {
 		failover.Force(w.Header(), r)
 	}
-}
-
-// awaitMemberList waits until the member list can lead clients to the cluster. A client that asks
-// for the list before its first request learns from a header that it should use another member.
-func (h *handler) awaitMemberList(w http.ResponseWriter, r *http.Request) error {
-	server, ok := h.server.(ability.FailoverServer)
-	if !ok {
-		return nil
-	}
-	err := server.AwaitMemberList(detachedContext(r))
-	if err != nil {
-		failover.Force(w.Header(), r) // even without a leader, any other member has a better list
-	}
-	if server.CatchingUp() {
-		w.Header().Set("X-Pando-Catching-Up", "true")
-	}
-	return err
 }
 
 // leastClientTimeout is the shortest wait after which a closed connection counts as a client that has
@@ -52,16 +29,16 @@ func (h *handler) awaitMemberList(w http.ResponseWriter, r *http.Request) error 
 const leastClientTimeout = 200 * time.Millisecond
 
 // cutOff reports whether a write would wait at this member for a leader.
-func (h *handler) cutOff() bool {
-	server, ok := h.server.(ability.FailoverServer)
+func (g *Gate) cutOff() bool {
+	server, ok := g.Server.(ability.FailoverServer)
 	return ok && server.CutOff()
 }
 
 // writeContext returns the context in which a write is proposed. At a member that is cut off, the
 // context ends when the client gives up, so that a write which is still queued is dropped. The caller
 // must not use w until it has called done.
-func (h *handler) writeContext(w http.ResponseWriter, r *http.Request) (ctx context.Context, done func()) {
-	if !h.cutOff() {
+func (g *Gate) writeContext(w http.ResponseWriter, r *http.Request) (ctx context.Context, done func()) {
+	if !g.cutOff() {
 		return detachedContext(r), func() {}
 	}
 	attended, cancel := context.WithCancel(detachedContext(r))

@@ -12,9 +12,11 @@ import (
 	"net/http"
 	"strings"
 
+	"pando/internal/guard/budget"
 	"pando/store"
 )
 
+// formType is the media type of an urlencoded form.
 const formType = "application/x-www-form-urlencoded"
 
 const (
@@ -39,35 +41,38 @@ type form struct {
 	notAForm bool
 }
 
+// newForm returns an empty form, whose body will take its memory from both budgets.
+func newForm(bodies *allowance, shared *budget.Budget) form {
+	return form{body: body{budget: bodies, shared: shared}}
+}
+
 // drop releases the body, and clears what the form and its command keep of it. It returns how many
 // bytes the body had reserved.
 func (f *form) drop(c *store.Command) (size int64) {
-	size = f.reserved
-	f.release()
 	f.pairs, f.fields, c.Val, c.PrevValue = "", nil, "", ""
-	return size
+	return f.release()
 }
 
 // readForm reads the whole body of a write, whatever its type: a request that breaks off must not
 // write anything.
-func (h *handler) readForm(w http.ResponseWriter, r *http.Request, f *form) error {
+func (f *form) readForm(w http.ResponseWriter, r *http.Request, max int64) error {
 	if isRead(r) {
 		return nil
 	}
 	if r.Method == http.MethodDelete {
-		return f.readConditions(w, r, h.Limits.BodyBytes)
+		return f.readConditions(w, r, max)
 	}
 	declared, err := declaresForm(r.Header["Content-Type"])
 	if err != nil {
 		return err
 	}
-	text, err := f.readDecoded(w, r, h.Limits.BodyBytes)
+	text, err := f.readDecoded(w, r, max)
 	if err != nil || text == "" {
 		return err
 	}
 	switch boundary := boundaryOf(text); {
 	case boundary != "":
-		return f.readParts(text, boundary, h.Limits.BodyBytes)
+		return f.readParts(text, boundary, max)
 	case declared:
 		f.pairs = text
 	case onlyParameters(text):

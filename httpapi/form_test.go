@@ -10,13 +10,36 @@ import (
 	"io"
 	"mime/multipart"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
 
-	"pando/internal/ports/ability"
+	"go.uber.org/zap"
+
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
+	"pando/store"
 	"pando/test/harness/need"
 )
+
+// plenty is enough memory for any body of these tests.
+const plenty = 64 << 20
+
+// formRig is a keys API whose memory for bodies the test controls.
+type formRig struct {
+	*rig
+	bodies *allowance
+}
+
+func newFormRig(t testing.TB) *formRig {
+	s, bodies := newLone(t, store.Options{}), &allowance{limit: plenty}
+	g := &Gate{Server: s, Guard: access.New(access.Options{Member: s}), Budget: budget.New(budget.Options{}), Logger: zap.NewNop()}
+	keys := newKeysHandler(s, g, keysOptions{
+		Bodies: bodies, BodyBytes: DefaultLimits().BodyBytes, Now: fixedTime, Observer: &witness{},
+	})
+	return &formRig{&rig{lone: s, handler: keys}, bodies}
+}
 
 // sent is a request with a body, and its fields by name.
 type sent struct {
@@ -30,12 +53,12 @@ func (s sent) String() string {
 }
 
 // send returns the status of the answer, the value of the node in it, and the cause if there is none.
-func (g *rig) send(s sent) (status int, value, cause string) {
+func (g *formRig) send(s sent) (status int, value, cause string) {
 	r, _ := http.NewRequest(s.method, s.target, strings.NewReader(s.body))
 	for name, text := range s.fields {
 		r.Header.Set(name, text)
 	}
-	w := newRecorder()
+	w := httptest.NewRecorder()
 	g.handler.ServeHTTP(w, r)
 	var answer struct {
 		Cause string
@@ -118,14 +141,14 @@ func TestFormsInEveryShape(t *testing.T) {
 		{"", "", encoded(formType, "deflate"), "value=new"},
 		{"", "", encoded(formType, "UTF-8"), "value=new"},
 	} {
-		g := newRig(t, Options{})
+		g := newFormRig(t)
 		for _, s.method = range []string{"PUT", "POST"} {
 			s.target = "/v2/keys/" + s.method
 			if status, value, cause := g.send(s); status != 201 || value != "new" {
 				t.Errorf("%v: %d, %q, %s", s, status, value, cause)
 			}
 		}
-		if used := g.handler.(*handler).bodies.used.Load(); used != 0 {
+		if used := g.bodies.Used(); used != 0 {
 			t.Errorf("%v: %d bytes of the budget are lost", s, used)
 		}
 	}
@@ -172,14 +195,14 @@ func TestBodiesThatAreNoFormAreRefused(t *testing.T) {
 	} {
 		for _, c.method = range []string{"PUT", "POST"} {
 			for _, c.target = range []string{"/v2/keys/k", "/v2/keys/k?ttl=60&prevExist=false", "/v2/keys/k?dir=false"} {
-				g := newRig(t, Options{})
+				g := newFormRig(t)
 				if status, value, cause := g.send(c.sent); status != 400 || !strings.Contains(cause, c.cause) {
 					t.Errorf("%v: %d, %q, %s; want %s", c.sent, status, value, cause, c.cause)
 				}
 				if g.View().Index != 3 {
 					t.Errorf("%v: something was written", c.sent)
 				}
-				if used := g.handler.(*handler).bodies.used.Load(); used != 0 {
+				if used := g.bodies.Used(); used != 0 {
 					t.Errorf("%v: %d bytes of the budget are lost", c.sent, used)
 				}
 			}
@@ -212,13 +235,13 @@ func TestBodiesThatMayGiveNoValue(t *testing.T) {
 		{sent{"PUT", "?value=query", nil, "value=body"}, "query"},
 		{sent{"PUT", "?value=query", multi, multiBody}, "query"},
 	} {
-		g := newRig(t, Options{})
+		g := newFormRig(t)
 		c.target = "/v2/keys/k" + c.target
 		if status, value, cause := g.send(c.sent); status != 201 || value != c.value {
 			t.Errorf("%v: %d, %q, %s; want %q", c.sent, status, value, cause, c.value)
 		}
 	}
-	g := newRig(t, Options{})
+	g := newFormRig(t)
 	g.do("PUT", "/v2/keys/k", "value=kept")
 	refresh := sent{"PUT", "/v2/keys/k?refresh=true&ttl=5&prevExist=true", contentType("application/json"), "{}"}
 	if status, value, cause := g.send(refresh); status != 200 || value != "kept" {
@@ -234,8 +257,8 @@ func TestPackedAndMultipartFormsAreBounded(t *testing.T) {
 	coded := map[string]string{"Content-Type": formType, "Content-Encoding": "gzip"}
 	exact, over := packed(t, "gzip", form(longest)), packed(t, "gzip", form(longest+1))
 	multi, multiBody := parts(t, "value", strings.Repeat("v", longest/2), "other", strings.Repeat("o", longest/3))
-	g := newRig(t, Options{})
-	budget := &g.handler.(*handler).bodies
+	g := newFormRig(t)
+	budget := g.bodies
 	for _, c := range []struct {
 		fields map[string]string
 		body   string
@@ -243,18 +266,18 @@ func TestPackedAndMultipartFormsAreBounded(t *testing.T) {
 		status int
 		cause  string
 	}{
-		{coded, exact, bodyBudget, 201, ""},
-		{coded, over, bodyBudget, 400, causeTooLarge},
+		{coded, exact, plenty, 201, ""},
+		{coded, over, plenty, 400, causeTooLarge},
 		{coded, exact, int64(longest) / 2, 503, causeTooMany},
-		{multi, multiBody, bodyBudget, 200, ""},
+		{multi, multiBody, plenty, 200, ""},
 		{multi, multiBody, int64(len(multiBody)), 503, causeTooMany},
-		{nil, strings.Repeat("v", longest+1), bodyBudget, 400, causeTooLarge},
+		{nil, strings.Repeat("v", longest+1), plenty, 400, causeTooLarge},
 	} {
 		budget.limit = c.limit
 		if status, _, cause := g.send(sent{"PUT", "/v2/keys/k", c.fields, c.body}); status != c.status || cause != c.cause {
 			t.Errorf("%v, %d bytes: %d %s, want %d %s", c.fields, len(c.body), status, cause, c.status, c.cause)
 		}
-		if used := budget.used.Load(); used != 0 {
+		if used := budget.Used(); used != 0 {
 			t.Errorf("%v: %d bytes of the budget are lost", c.fields, used)
 		}
 	}
@@ -269,15 +292,6 @@ func TestPackedAndMultipartFormsAreBounded(t *testing.T) {
 	}
 }
 
-func TestDroppedBodyIsRefused(t *testing.T) {
-	r, _ := http.NewRequest("PUT", "/v2/keys/k", ability.DroppedBody{})
-	w := newRecorder()
-	newRig(t, Options{}).handler.ServeHTTP(w, r)
-	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), causeTooMany) {
-		t.Errorf("%d %s", w.Code, w.Body)
-	}
-}
-
 // FuzzForm: no body loses memory of the budget, and none that gives no parameter becomes an empty value.
 func FuzzForm(f *testing.F) {
 	multi, multiBody := parts(f, "value", "new", "ttl", "5")
@@ -287,16 +301,15 @@ func FuzzForm(f *testing.F) {
 			f.Add(contentType, "", "", multiBody+body)
 		}
 	}
-	g := newRig(f, Options{})
-	h := g.handler.(*handler)
+	bodies, shared := &allowance{limit: plenty}, budget.New(budget.Options{})
 	f.Fuzz(func(t *testing.T, contentType, coding, query, text string) {
 		r, _ := http.NewRequest("PUT", "/v2/keys/k", strings.NewReader(text))
 		r.Header = http.Header{"Content-Type": {contentType}, "Content-Encoding": {coding}}
-		sent := form{body: body{budget: &h.bodies, shared: h.Budget}}
-		err := h.readForm(newRecorder(), r, &sent)
+		sent := newForm(bodies, shared)
+		err := sent.readForm(httptest.NewRecorder(), r, DefaultLimits().BodyBytes)
 		c, refused := parse("PUT", "/k", query, &sent, testTime)
-		if sent.release(); h.bodies.used.Load() != 0 {
-			t.Fatalf("%d bytes of the budget are lost", h.bodies.used.Load())
+		if sent.release(); bodies.Used() != 0 {
+			t.Fatalf("%d bytes of the budget are lost", bodies.Used())
 		}
 		bare := text != "" && coding == "" && !strings.ContainsAny(text, "=%") && !slices.ContainsFunc(paramNames[:], func(name string) bool {
 			return strings.Contains(text, name)
@@ -305,4 +318,12 @@ func FuzzForm(f *testing.F) {
 			t.Fatalf("%q becomes an empty value", text)
 		}
 	})
+}
+
+func TestALongBodyOfAWatchIsRefused(t *testing.T) {
+	c := dial(t, newRig(t, Options{}).listen(t))
+	go func() {
+		_, _ = c.Write([]byte("GET /v2/keys/k?wait=true HTTP/1.1\r\nHost: h\r\nContent-Length: 1073741824\r\n\r\n" + strings.Repeat("x", 2*maxDiscard)))
+	}()
+	checkRefused(t, c.answer("GET"), 400, 210, "http: POST too large")
 }

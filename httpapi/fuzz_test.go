@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"go.uber.org/zap"
@@ -34,14 +35,14 @@ func heads(f *testing.F) {
 }
 
 // answered serves the request in data, if it is one, whose client has gone already: no watch waits. r is nil if it is none.
-func answered(t *testing.T, h http.Handler, data []byte) (r *http.Request, w *recorder) {
+func answered(t *testing.T, h http.Handler, data []byte) (r *http.Request, w *httptest.ResponseRecorder) {
 	r, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(data)))
 	if err != nil {
 		return nil, nil
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	w = newRecorder()
+	w = httptest.NewRecorder()
 	func() {
 		defer func() {
 			if p := recover(); p != nil && p != http.ErrAbortHandler {
@@ -64,7 +65,7 @@ func FuzzClientPort(f *testing.F) {
 			g = newRig(t, Options{CORS: []string{"*"}, Logger: zap.New(core)})
 		}
 		served++
-		r, w := answered(t, guardConnections(g.handler), data)
+		r, w := answered(t, GuardConnections(g.handler), data)
 		if panics := logs.FilterMessage("panic while serving a request").TakeAll(); len(panics) > 0 {
 			t.Fatalf("%+v", panics)
 		}
@@ -81,7 +82,7 @@ func FuzzClientPort(f *testing.F) {
 func FuzzPeerPort(f *testing.F) {
 	heads(f)
 	g := newRig(f, Options{})
-	h := guardConnections(NewPeer(g, fixedTime))
+	h := GuardConnections(NewPeer(g, fixedTime))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if r, w := answered(t, h, data); r != nil && (w.Code < 200 || w.Code > 599) {
 			t.Fatal(w.Code)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http"
-
-	"pando/store"
 )
 
 // causeTooManyConnections is what a client is told whose connection is refused.
@@ -59,14 +57,3 @@ func guardConnections(h http.Handler) http.Handler {
 }
 
 var closing = []string{"close"}
-
-// refuse answers in the form of the keys API, whatever was asked for.
-func refuse(w http.ResponseWriter, r *http.Request, cause string) {
-	w.Header()["Content-Type"] = typeJSON
-	enc := newEncoder(w)
-	defer enc.free()
-	enc.head = r.Method == http.MethodHead
-	enc.status = http.StatusServiceUnavailable
-	enc.error(store.NewError(store.CodeRaftInternal, cause, 0))
-	enc.end()
-}

@@ -10,7 +10,6 @@ import (
 
 // Values of headers are shared between answers: nobody changes a slice that is in a header.
 var (
-	typeJSON  = []string{"application/json"}
 	typeBytes = []string{"application/octet-stream"}
 	noSniff   = []string{"nosniff"}
 	noStore   = []string{"no-store"}
@@ -18,7 +17,7 @@ var (
 
 // setHeaders sets the headers of a successful answer: docs/dev/spec/keys.md, section 10. index is the
 // etcd index, and v gives the position in the log.
-func (h *handler) setHeaders(w http.ResponseWriter, index uint64, v *store.View) {
+func (h *keysHandler) setHeaders(w http.ResponseWriter, index uint64, v *store.View) {
 	header := w.Header()
 	if fields, ok := w.(ability.FieldsWriter); ok && len(header) == 0 {
 		b := append(fields.FieldBuffer(), "Content-Type: application/json"...)
@@ -34,7 +33,7 @@ func (h *handler) setHeaders(w http.ResponseWriter, index uint64, v *store.View)
 }
 
 // appendPosition ends the line in b, and appends the X-Etcd and X-Raft headers.
-func (h *handler) appendPosition(b []byte, index uint64, v *store.View) []byte {
+func (h *keysHandler) appendPosition(b []byte, index uint64, v *store.View) []byte {
 	b = append(append(b, "\r\nX-Etcd-Cluster-Id: "...), h.clusterID[0]...)
 	b = strconv.AppendUint(append(b, "\r\nX-Etcd-Index: "...), index, 10)
 	b = strconv.AppendUint(append(b, "\r\nX-Raft-Index: "...), v.RaftIndex, 10)
@@ -44,7 +43,7 @@ func (h *handler) appendPosition(b []byte, index uint64, v *store.View) []byte {
 
 // setValueHeaders is setHeaders for the bare value of a file. Its type keeps a browser from showing
 // the value as a page of this server, or running it as a script.
-func (h *handler) setValueHeaders(w http.ResponseWriter, v *store.View, n *store.Node) {
+func (h *keysHandler) setValueHeaders(w http.ResponseWriter, v *store.View, n *store.Node) {
 	header := w.Header()
 	if fields, ok := w.(ability.FieldsWriter); ok && len(header) == 0 && !isLong(n) {
 		b := append(fields.FieldBuffer(), "Cache-Control: no-store\r\nContent-Type: application/octet-stream"...)
@@ -64,7 +63,3 @@ func setTag(header http.Header, modified uint64) {
 	header["Cache-Control"] = noStore
 	header["Etag"] = []string{`"` + decimal(modified) + `"`}
 }
-
-func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
-
-func hexID(id uint64) string { return strconv.FormatUint(id, 16) }

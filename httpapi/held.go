@@ -3,34 +3,18 @@ package httpapi
 import (
 	"errors"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"pando/internal/guard/access"
+	"pando/internal/member/outcome"
 	"pando/internal/ports/ability"
 	"pando/store"
 )
 
-// mayWait reports whether the handler of a response may wait for something.
-func mayWait(w http.ResponseWriter) bool {
-	held, ok := w.(ability.HoldingWriter)
-	return !ok || held.MayWait()
-}
-
-// IsWrite reports whether a request changes keys and is not compressed. Its handler needs no
-// goroutine: it holds the response, or declines the request if a password has to be checked.
-func IsWrite(r *http.Request) bool {
-	switch r.Method {
-	case http.MethodPut, http.MethodPost, http.MethodDelete:
-		return strings.HasPrefix(r.URL.Path, keysRoute) && r.Header["Content-Encoding"] == nil
-	}
-	return false
-}
-
 // heldWrite is a write whose response is held until the log has answered.
 type heldWrite struct {
-	*handler
+	*keysHandler
 	request  *http.Request
 	command  store.Command
 	progress progress
@@ -40,7 +24,7 @@ type heldWrite struct {
 	err      error
 
 	// The methods setOutcome and respond as functions, made once for all uses of a heldWrite.
-	onOutcome func(store.Result, Timing, error)
+	onOutcome func(store.Result, outcome.Timing, error)
 	onWake    func(http.ResponseWriter) bool
 }
 
@@ -49,13 +33,13 @@ var heldWrites sync.Pool
 
 // writeLater sends a command through the log, and holds the response until its event is there.
 // Where many write at a time, that takes much less than a goroutine that waits for each.
-func (h *handler) writeLater(w ability.HoldingWriter, r *http.Request, c *store.Command, p *progress) error {
+func (h *keysHandler) writeLater(w ability.HoldingWriter, r *http.Request, c *store.Command, p *progress) error {
 	hw, reused := heldWrites.Get().(*heldWrite)
 	if !reused {
 		hw = new(heldWrite)
 		hw.onOutcome, hw.onWake = hw.setOutcome, hw.respond
 	}
-	hw.handler, hw.request, hw.command, hw.progress, hw.wake = h, r, *c, *p, w.Waker()
+	hw.keysHandler, hw.request, hw.command, hw.progress, hw.wake = h, r, *c, *p, w.Waker()
 	if err := h.server.DoThen(*c, hw.onOutcome); err != nil {
 		return err
 	}
@@ -64,7 +48,7 @@ func (h *handler) writeLater(w ability.HoldingWriter, r *http.Request, c *store.
 }
 
 // setOutcome keeps what the log has answered, and wakes the response.
-func (hw *heldWrite) setOutcome(result store.Result, t Timing, err error) {
+func (hw *heldWrite) setOutcome(result store.Result, t outcome.Timing, err error) {
 	hw.result, hw.progress.timing, hw.err = result, t, err
 	wake := hw.wake
 	hw.answered.Store(true) // from here on, respond may give hw to another request

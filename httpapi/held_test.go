@@ -14,7 +14,7 @@ import (
 
 // holder is a response that can be held, as those of package front.
 type holder struct {
-	*recorder
+	*httptest.ResponseRecorder
 	inPoller bool
 	declined bool
 	waits    bool
@@ -50,7 +50,7 @@ func TestHeldWrites(t *testing.T) {
 	alone, crowd := newRig(t, Options{}), newRig(t, Options{})
 	crowd.crowded = true
 	for i, r := range requests {
-		want, got := alone.do(r.method, r.target, r.form), crowd.doHeld(t, r.method, r.target, r.form, i%2 == 0)
+		want, got := alone.do(r.method, r.target, r.form), doHeld(t, crowd, r.method, r.target, r.form, i%2 == 0)
 		if got.Code != want.Code || got.Body.String() != want.Body.String() || !maps.EqualFunc(got.Header(), want.Header(), equalValues) {
 			t.Errorf("%s %s: %d %v %s, alone %d %v %s", r.method, r.target, got.Code, got.Header(), got.Body, want.Code, want.Header(), want.Body)
 		}
@@ -59,20 +59,20 @@ func TestHeldWrites(t *testing.T) {
 
 func equalValues(a, b []string) bool { return strings.Join(a, "\n") == strings.Join(b, "\n") }
 
-// doHeld is do with a response that can be held.
-func (g *rig) doHeld(t *testing.T, method, target, form string, inPoller bool) *recorder {
+// doHeld is Rig.Request with a response that can be held.
+func doHeld(t *testing.T, g *rig, method, target, form string, inPoller bool) *httptest.ResponseRecorder {
 	t.Helper()
 	r := httptest.NewRequest(method, target, strings.NewReader(form))
 	if form != "" {
 		r.Header.Set("Content-Type", formType)
 	}
-	w := &holder{recorder: newRecorder(), inPoller: inPoller, woken: make(chan struct{}, 1)}
+	w := &holder{ResponseRecorder: httptest.NewRecorder(), inPoller: inPoller, woken: make(chan struct{}, 1)}
 	g.handler.ServeHTTP(w, r)
 	if w.held == nil {
 		if w.Code != http.StatusBadRequest {
 			t.Errorf("%s %s: status %d without being held", method, target, w.Code)
 		}
-		return w.recorder
+		return w.ResponseRecorder
 	}
 	select {
 	case <-w.woken:
@@ -82,7 +82,7 @@ func (g *rig) doHeld(t *testing.T, method, target, form string, inPoller bool) *
 	if !w.held(w) {
 		t.Errorf("%s %s: it is woken, and has no answer", method, target)
 	}
-	return w.recorder
+	return w.ResponseRecorder
 }
 
 // undecided is a Server whose test gives the outcome of a write.
@@ -102,7 +102,7 @@ func putInPoller(h http.Handler, login, key string) *holder {
 	if name, password, given := strings.Cut(login, ":"); given {
 		r.SetBasicAuth(name, password)
 	}
-	w := &holder{recorder: newRecorder(), inPoller: true, woken: make(chan struct{}, 1)}
+	w := &holder{ResponseRecorder: httptest.NewRecorder(), inPoller: true, woken: make(chan struct{}, 1)}
 	h.ServeHTTP(w, r)
 	return w
 }
@@ -189,7 +189,7 @@ func TestReadsThatMayNotWait(t *testing.T) {
 		"/d/short": false, "/d?recursive=true&quorum=false": false, "/missing": false, "/d?sorted=x": false,
 		"/long": true, "/": true, "/d?quorum=1": true, "/missing?w%61it=true": true, "/d?limit=1": true,
 	} {
-		w := &holder{recorder: newRecorder(), inPoller: true}
+		w := &holder{ResponseRecorder: httptest.NewRecorder(), inPoller: true}
 		g.handler.ServeHTTP(w, httptest.NewRequest("GET", keysRoute+target, nil))
 		want := ""
 		if !declines {

@@ -4,23 +4,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
-	"pando/internal/guard/budget"
-	"pando/test/harness/server"
+	"pando/internal/ports/ability"
+	"pando/store"
 )
-
-// checkRefused reads an answer that has to be this v2 error.
-func checkRefused(t *testing.T, resp *http.Response, status, code int, cause string) {
-	t.Helper()
-	body, _ := io.ReadAll(resp.Body)
-	if resp.StatusCode != status || !strings.Contains(string(body), fmt.Sprintf(`"errorCode":%d,`, code)) || !strings.Contains(string(body), cause) {
-		t.Errorf("%d %.200s, want %d, error %d (%s)", resp.StatusCode, body, status, code, cause)
-	}
-}
 
 func TestADeepPathIsRefused(t *testing.T) {
 	g := newRig(t, Options{})
@@ -39,58 +30,13 @@ func TestADeepPathIsRefused(t *testing.T) {
 
 func TestTheDeepestKeyIsServed(t *testing.T) {
 	g := newRig(t, Options{})
-	key := strings.Repeat("/a", maxDepth-1)
+	key := strings.Repeat("/a", store.MaxElements-1)
 	if w := g.do("POST", "/v2/keys"+key, "value=v"); w.Code != 201 {
 		t.Fatal(w.Code, w.Body)
 	}
 	w := g.do("GET", "/v2/keys?recursive=true", "")
-	if got := strings.Count(w.Body.String(), `"nodes":[`); w.Code != 200 || got != maxDepth {
+	if got := strings.Count(w.Body.String(), `"nodes":[`); w.Code != 200 || got != store.MaxElements {
 		t.Errorf("%d, %d levels", w.Code, got)
-	}
-}
-
-// TestWatchesTakeWhatTheirPathsNeed: a path of eight kilobytes can take three hundred of them in the tree of watched paths.
-func TestWatchesTakeWhatTheirPathsNeed(t *testing.T) {
-	watchers := budget.New(budget.Options{Watchers: 1000})
-	g := newRig(t, Options{Budget: watchers})
-	addr := g.listen(t)
-	for _, path := range []string{strings.Repeat("/a", maxDepth-1), "/" + strings.Repeat("a", 400_000)} {
-		var open []*client
-		for n := range 20 {
-			c := dial(t, addr)
-			resp := c.get(fmt.Sprintf("/v2/keys/%d%s?wait=true", n, path))
-			if resp.StatusCode != 200 {
-				checkRefused(t, resp, 503, 300, causeTooManyWatchers)
-				break
-			}
-			open = append(open, c)
-		}
-		if n := len(open); n < 2 || n > 8 {
-			t.Errorf("%d watches of paths of %d bytes were accepted", n, len(path))
-		}
-		for range 10 {
-			c := dial(t, addr)
-			if resp := c.get("/v2/keys/plain/path?wait=true"); resp.StatusCode != 200 {
-				t.Error("a plain watch beside them:", resp.Status)
-			}
-			open = append(open, c)
-		}
-		if used := watchers.Usage().Used.Watchers; used < 300 {
-			t.Errorf("they count for %d", used)
-		}
-		for _, c := range open {
-			c.Close()
-		}
-		server.Await(t, "all of it is given back", time.Minute, func() error {
-			if used := watchers.Usage().Used.Watchers; used != 0 {
-				return fmt.Errorf("%d", used)
-			}
-			return nil
-		})
-	}
-	addr = newRig(t, Options{Budget: budget.New(budget.Options{Watchers: 1})}).listen(t)
-	if resp := dial(t, addr).get("/v2/keys" + strings.Repeat("/a", maxDepth) + "?wait=true"); resp.StatusCode != 200 {
-		t.Error("where there is room for one watch, that may be any:", resp.Status)
 	}
 }
 
@@ -129,7 +75,7 @@ func TestTheLongestForm(t *testing.T) {
 			g.do("DELETE", "/v2/keys/k", "")
 		}
 	}
-	if used := g.handler.(*handler).bodies.used.Load(); used != 0 {
+	if used := KeysOf(g.handler).Bodies.Used(); used != 0 {
 		t.Error(used, "bytes of the budget are lost")
 	}
 }
@@ -165,7 +111,7 @@ func TestAnAnnouncedGigabyteTakesNoMemory(t *testing.T) {
 
 func TestBodiesShareABudget(t *testing.T) {
 	g := newRig(t, Options{})
-	g.handler.(*handler).bodies.limit = 100 << 10
+	KeysOf(g.handler).Bodies.limit = 100 << 10
 	addr := g.listen(t)
 	half := strings.Repeat("v", 60<<10) // a whole one fits into the sockets: it may be refused before it has been sent
 	head := fmt.Sprintf("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\nContent-Type: %s\r\n\r\n", 2*len(half), formType)
@@ -218,5 +164,23 @@ func TestABrokenBodyIsRefused(t *testing.T) {
 	checkRefused(t, c.answer("PUT"), 400, 210, "")
 	if g.View().Index != 3 {
 		t.Error("something was written")
+	}
+}
+
+func TestTxnBeyondTheBudgetWritesNothing(t *testing.T) {
+	g := newTxnRig(t)
+	KeysOf(g.handler).Bodies.limit = chunkSize
+	w := g.do("POST", txnRoute, `{"ops":[{"method":"PUT","key":"a","value":"`+strings.Repeat("x", 2*chunkSize)+`"}]}`)
+	if w.Code != 503 || g.View().Index != 3 {
+		t.Error(w.Code, g.View().Index)
+	}
+}
+
+func TestDroppedBodyIsRefused(t *testing.T) {
+	r, _ := http.NewRequest("PUT", "/v2/keys/k", ability.DroppedBody{})
+	w := httptest.NewRecorder()
+	newRig(t, Options{}).handler.ServeHTTP(w, r)
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), causeTooMany) {
+		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }

@@ -34,3 +34,15 @@ func hostOf(r *http.Request) string {
 	}
 	return strings.Trim(r.Host, "[]")
 }
+
+// WithCORS adds the CORS headers of a client port to what h answers, and answers OPTIONS itself, as the client port does. For
+// h that is none: a proxy.
+func WithCORS(origins []string, h http.Handler) http.Handler {
+	c := newCORS(origins)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c.set(w.Header(), r)
+		if r.Method != http.MethodOptions {
+			h.ServeHTTP(w, r)
+		}
+	})
+}

@@ -4,7 +4,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"testing"
 )
@@ -40,13 +39,4 @@ func TestAWatchKeepsNoHeaders(t *testing.T) {
 		t.Errorf("%d bytes more for %d watches", grown, watches)
 	}
 	g.do("PUT", "/v2/keys/a", "value=1")
-}
-
-// heap is how many bytes are in use.
-func heap() int64 {
-	runtime.GC()
-	runtime.GC() // what a sync.Pool had goes with the second
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
 }

@@ -1,42 +1,20 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"io"
 	"net/http"
-	"regexp"
+	"strconv"
 
 	jsoniter "github.com/json-iterator/go"
 
 	"pando/jsonstring"
 )
 
+// These values of Content-Type are shared between responses, and must not be changed.
 var (
-	// strictJSON compares the names of fields. Otherwise json-iterator compares only their hashes.
-	strictJSON = jsoniter.Config{DisallowUnknownFields: true}.Froze()
-	// unusualJSON matches what json-iterator may read differently from package json.
-	unusualJSON = regexp.MustCompile(`[^[:ascii:]]|\\u|null`)
+	typeJSON = []string{"application/json"}
+	typeText = []string{"text/plain; charset=utf-8"}
 )
-
-// decodeJSON reads a client's document into a zero value. The result is that of package json, as in
-// etcd, so that package decides unusual documents and words the errors.
-func decodeJSON[T any](text []byte, into *T) error {
-	var read T
-	if !json.Valid(text) || unusualJSON.Match(text) || strictJSON.Unmarshal(text, &read) != nil {
-		return json.Unmarshal(text, into)
-	}
-	*into = read
-	return nil
-}
-
-// decodeFirstJSON is decodeJSON for the first document of a body. The rest is ignored.
-func decodeFirstJSON[T any](body io.Reader, into *T) error {
-	var first json.RawMessage
-	if err := json.NewDecoder(body).Decode(&first); err != nil {
-		return err
-	}
-	return decodeJSON(first, into)
-}
 
 // writeMessage sends the error form of everything but the keys API: no newline at the end
 // (docs/dev/spec/cluster.md, section 1).
@@ -53,3 +31,32 @@ func writeJSON(w http.ResponseWriter, status int, document any) {
 	// Nothing here can fail to be encoded; a client that has gone needs nothing.
 	_ = jsoniter.ConfigCompatibleWithStandardLibrary.NewEncoder(w).Encode(document)
 }
+
+// decimal formats an index.
+func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
+
+// hexID formats the ID of a member or a cluster.
+func hexID(id uint64) string { return strconv.FormatUint(id, 16) }
+
+// listed returns a list that JSON shows as [] if it is empty, and never as null.
+func listed(list []string) []string {
+	if list == nil {
+		return []string{}
+	}
+	return list
+}
+
+// statusWriter remembers the status of a response.
+type statusWriter struct {
+	http.ResponseWriter
+	status int
+}
+
+// WriteHeader notes the status.
+func (s *statusWriter) WriteHeader(status int) {
+	s.status = status
+	s.ResponseWriter.WriteHeader(status)
+}
+
+// Unwrap lets http.ResponseController through.
+func (s *statusWriter) Unwrap() http.ResponseWriter { return s.ResponseWriter }

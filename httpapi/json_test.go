@@ -1,16 +1,17 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/json"
-	"fmt"
+	"net/http/httptest"
 	"reflect"
 	"testing"
 
 	"pando/auth"
 )
 
-// FuzzDecodeJSON: values and errors are those of package json.
-func FuzzDecodeJSON(f *testing.F) {
+// FuzzReadDocument: a body is read as package json reads its first document.
+func FuzzReadDocument(f *testing.F) {
 	for _, text := range []string{
 		`{"user":"a","password":"p\n\"\/","roles":[],"grant":["x","y"],"grant":["z"]}`,
 		`{"role":"r","permissions":{"kv":{"read":["/*"]}},"grant":{},"Grant":{"KV":{"write":[]}}}`,
@@ -30,8 +31,10 @@ func FuzzDecodeJSON(f *testing.F) {
 
 func decodesAlike[T any](t *testing.T, text []byte) {
 	var got, want T
-	err, wantErr := decodeJSON(text, &got), json.Unmarshal(text, &want)
-	if !reflect.DeepEqual(got, want) || fmt.Sprint(err) != fmt.Sprint(wantErr) {
+	text = text[:min(len(text), chunkSize-1)]
+	err := readDocument(httptest.NewRecorder(), httptest.NewRequest("PUT", "/", bytes.NewReader(text)), &got)
+	wantErr := json.NewDecoder(bytes.NewReader(text)).Decode(&want)
+	if !reflect.DeepEqual(got, want) || (err == nil) != (wantErr == nil) {
 		t.Errorf("%q: got %#v, %v; want %#v, %v", text, got, err, want, wantErr)
 	}
 }

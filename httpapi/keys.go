@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"errors"
 	"net/http"
 
@@ -11,13 +10,17 @@ import (
 	"pando/store"
 )
 
-// errMustWait declines a request whose handler may not wait. It comes again on a goroutine.
-var errMustWait = errors.New("the request has to wait")
-
 var keysMethods = []string{"HEAD,GET,PUT,POST,DELETE"}
 
+// ServeHTTP serves /v2/keys and /v2/raw.
+func (h *keysHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if key, ok := keyFromPath(r.URL.Path); ok {
+		h.serveKey(w, r, key)
+	}
+}
+
 // serveKey answers a request for a key, "" for the root: docs/dev/spec/keys.md, section 5.
-func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
+func (h *keysHandler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 	raw := isRaw(r.URL.Path)
 	switch {
 	case r.Method == http.MethodGet, r.Method == http.MethodPut, r.Method == http.MethodHead, r.Method == http.MethodDelete:
@@ -29,7 +32,7 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 		return
 	}
 	p := progress{started: h.Now(), raw: raw}
-	f := form{body: body{budget: &h.bodies, shared: h.Budget}}
+	f := newForm(h.Bodies, h.gate.Budget)
 	defer f.release()
 	c, err := h.parseRequest(w, r, key, &f, &p)
 	var a *additions
@@ -41,17 +44,17 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 	}
 	if err == nil {
 		err = h.execute(w, r, &c, a, &f, &p)
-	} else if !h.Guard.Serves(h.server.View(), access.WithV2) {
+	} else if !h.gate.Guard.Serves(h.server.View(), access.WithV2) {
 		err = errNotServed
 	} else {
-		p.client = h.count(r, "")
+		p.client = h.gate.count(r, "")
 	}
 	if errors.Is(err, errMustWait) {
 		w.(ability.HoldingWriter).Decline()
 		return
 	}
 	if err != nil {
-		pinned, release := h.pinBody(w, r, f.drop(&c)) // a failed comparison quotes the body
+		pinned, release := h.gate.pinBody(w, r, f.drop(&c)) // a failed comparison quotes the body
 		defer release()
 		p.status = h.fail(pinned, r, err)
 	}
@@ -59,14 +62,14 @@ func (h *handler) serveKey(w http.ResponseWriter, r *http.Request, key string) {
 }
 
 // parseRequest reads the body of a request, and makes a command of the request.
-func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key string, f *form, p *progress) (store.Command, error) {
+func (h *keysHandler) parseRequest(w http.ResponseWriter, r *http.Request, key string, f *form, p *progress) (store.Command, error) {
 	now := p.started
 	var value string
 	var err error
 	if p.raw {
 		value, err = h.readRawRequest(w, r, f, p)
 	} else {
-		err = h.readForm(w, r, f)
+		err = f.readForm(w, r, h.BodyBytes)
 	}
 	if err != nil {
 		return store.Command{}, err
@@ -88,8 +91,8 @@ func (h *handler) parseRequest(w http.ResponseWriter, r *http.Request, key strin
 
 // execute checks that the client may do what it asks for, does it and answers. If it returns an
 // error, nothing has been answered yet.
-func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, f *form, p *progress) error {
-	if !mayWait(w) && (p.ttl.outdates(c) || (!isRead(r) && h.cutOff())) {
+func (h *keysHandler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, f *form, p *progress) error {
+	if !mayWait(w) && (p.ttl.outdates(c) || (!isRead(r) && h.gate.cutOff())) {
 		return errMustWait
 	}
 	v, err := h.authorizeAndCount(w, r, c, a, p)
@@ -128,7 +131,7 @@ func (h *handler) execute(w http.ResponseWriter, r *http.Request, c *store.Comma
 
 // quorumView returns a View that has every write which was acknowledged before the call, if the
 // client may still read by that View.
-func (h *handler) quorumView(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
+func (h *keysHandler) quorumView(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
 	if err := h.server.ReadBarrier(detachedContext(r)); err != nil {
 		return nil, err
 	}
@@ -139,8 +142,8 @@ func (h *handler) quorumView(w http.ResponseWriter, r *http.Request, c *store.Co
 
 // authorizeAndCount first waits until keys are served. After errMustWait nothing has been
 // counted, because the request comes again.
-func (h *handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
-	if err := h.awaitState(w, r); err != nil {
+func (h *keysHandler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
+	if err := h.gate.awaitState(w, r); err != nil {
 		return nil, err
 	}
 	v, user, err := h.authorizeKey(w, r, c, a, false)
@@ -158,26 +161,9 @@ func (h *handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *s
 			return nil, errMustWait
 		}
 	}
-	p.client = h.count(r, user)
-	h.recordRefusal(r, p.client, c, err)
+	p.client = h.gate.count(r, user)
+	h.gate.recordRefusal(r, p.client, c, err)
 	h.Observer.KeyV2(clientKey(c.Path))
 	h.server.View().CountAuthLookup()
 	return v, err
-}
-
-// detachedContext is the context of a request that is carried out even if its client sends nothing
-// more: a client that has closed its side may still read, and etcd answers it. Everything that uses
-// this context has a time limit of its own. Watches have none, and use the context of the request.
-func detachedContext(r *http.Request) context.Context {
-	if ctx := r.Context(); ctx.Done() != nil {
-		return context.WithoutCancel(ctx)
-	}
-	return r.Context()
-}
-
-func notAllowed(w http.ResponseWriter, methods []string) {
-	if methods != nil {
-		w.Header()["Allow"] = methods
-	}
-	http.Error(w, "Method Not Allowed", http.StatusMethodNotAllowed)
 }

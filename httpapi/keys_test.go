@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
@@ -110,7 +111,7 @@ func TestFailuresAreError300(t *testing.T) {
 	} {
 		g.fail = c.err
 		want := `{"errorCode":300,"message":"Raft Internal Error","cause":"` + c.cause + `","index":0}` + "\n"
-		for _, w := range []*recorder{g.do("PUT", "/v2/keys/k", ""), g.do("GET", "/v2/keys?quorum=true", "")} {
+		for _, w := range []*httptest.ResponseRecorder{g.do("PUT", "/v2/keys/k", ""), g.do("GET", "/v2/keys?quorum=true", "")} {
 			if w.Code != c.status || w.Body.String() != want {
 				t.Errorf("%v: %d %s", c.err, w.Code, w.Body)
 			}

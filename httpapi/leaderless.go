@@ -8,10 +8,10 @@ import (
 )
 
 // errNoLeader refuses what only a member with a leader can answer. Proxies and clients know the text.
-var errNoLeader = &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: no leader"}
+var errNoLeader = &failureError{Status: http.StatusServiceUnavailable, Cause: "etcdserver: no leader"}
 
 // led returns a context that ends when the member has long had no leader.
-func (h *handler) led() context.Context {
+func (h *keysHandler) led() context.Context {
 	if s, ok := h.server.(ability.LedServer); ok {
 		return s.Led()
 	}
@@ -20,7 +20,7 @@ func (h *handler) led() context.Context {
 
 // ledFor returns the context with which a watch ends. Heartbeats tell a client that its watch is
 // current, and a member without a leader cannot know that. Other watches wait there, as in etcd.
-func (h *handler) ledFor(a *additions) context.Context {
+func (h *keysHandler) ledFor(a *additions) context.Context {
 	if a != nil && a.heartbeat > 0 {
 		return h.led()
 	}

@@ -2,26 +2,15 @@ package httpapi
 
 import (
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
-	"pando/internal/guard/budget"
 	"pando/internal/host/pace"
 )
 
-const (
-	// paceTimeout is how long a client may take for each 32 KiB of a body that it sends, or of a
-	// long answer that it reads.
-	paceTimeout = pace.Timeout
-	// maxDiscard is how much of a refused body is read.
-	maxDiscard = 10 << 20
-	// maxParameters is how many pairs a query or a form may have, as in net/url.
-	maxParameters = 10_000
-	// bodyBudget bounds the memory of all bodies that are longer than a chunk.
-	bodyBudget = 64 << 20
-)
+// bodyBudget bounds the memory of all bodies that are longer than a chunk.
+const bodyBudget = 64 << 20
 
 // Limits bound what a client may have, and how long it may take. None may be 0.
 type Limits struct {
@@ -78,7 +67,7 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		MaxHeaderBytes:               l.HeaderBytes,
 		Protocols:                    protocols,
 		HTTP2: &http.HTTP2Config{
-			MaxConcurrentStreams: l.Streams, WriteByteTimeout: pace.MaxSaved * paceTimeout,
+			MaxConcurrentStreams: l.Streams, WriteByteTimeout: pace.MaxSaved * pace.Timeout,
 			MaxReadFrameSize: 16 << 10, // a proxy keeps a buffer of this size for each open gRPC stream
 			// No budget counts what has arrived and is not read yet.
 			MaxReceiveBufferPerConnection: 256 << 10, MaxReceiveBufferPerStream: 256 << 10,
@@ -88,29 +77,3 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 	s.ErrorLog, _ = zap.NewStdLogAt(log, zap.DebugLevel)
 	return s
 }
-
-// causeTooManyWatchers is the cause of the error for a watch beyond Limits.Watchers.
-const causeTooManyWatchers = "etcdserver: too many watchers"
-
-// overBudget is the failure for a refusal. Clients compare the cause, so a header names the flag.
-func overBudget(w http.ResponseWriter, r *budget.Refusal, cause string) error {
-	w.Header().Set("X-Pando-Limit", r.Flag)
-	return &Failure{Status: http.StatusServiceUnavailable, Cause: cause}
-}
-
-// allowance is an amount of bytes that requests take from and give back to. Any
-// goroutine may use it.
-type allowance struct {
-	limit int64
-	used  atomic.Int64
-}
-
-func (b *allowance) take(n int64) bool {
-	if b.used.Add(n) > b.limit {
-		b.used.Add(-n)
-		return false
-	}
-	return true
-}
-
-func (b *allowance) give(n int64) { b.used.Add(-n) }

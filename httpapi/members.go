@@ -1,21 +1,55 @@
 package httpapi
 
 import (
+	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/go-chi/chi/v5"
+
 	"pando/internal/ports/ability"
+	"pando/internal/ports/failover"
 	"pando/store"
 	"pando/urls"
 )
 
-const membersRoute = "/v2/members"
+// Members serves /v2/members and /v2/machines.
+type Members struct {
+	Server interface {
+		member
+		AddMember(ctx context.Context, peerURLs []string) (store.Member, error)
+		UpdateMember(ctx context.Context, id uint64, peerURLs []string) error
+		RemoveMember(ctx context.Context, id uint64) error
+	}
+	RoleOf    func(id uint64) string // nil if all members vote
+	Gate      *Gate
+	ClusterID uint64
+}
 
-// The list of allowed methods of /v2/members is the reference's, with GET first and PUT last.
-var membersMethods = only(http.MethodGet, http.MethodPost, http.MethodDelete, http.MethodPut)
+// Checks come before the client's rights. The methods are in the order of etcd's header Allow.
+func (ms *Members) Checks() []precheck {
+	return []precheck{only(http.MethodGet, http.MethodPost, http.MethodDelete, http.MethodPut), ms.countChange}
+}
+
+// Routes returns the router of /v2/members. As in etcd, the whole rest of a path is the member's ID.
+func (ms *Members) Routes() chi.Router {
+	needsID := func(w http.ResponseWriter, _ *http.Request) { notAllowed(w, nil) }
+	router := newCollection(ms.ClusterID)
+	reads := router.With(precheck(ms.awaitList).Then)
+	reads.Get("/", ms.list)
+	reads.Get("/leader", ms.leader)
+	reads.Get("/*", func(w http.ResponseWriter, _ *http.Request) { writeMessage(w, http.StatusNotFound, "Not found") })
+	router.Post("/*", ms.Gate.orMessage(ms.add))
+	router.Put("/", needsID)
+	router.Put("/*", ms.Gate.orMessage(ms.update))
+	router.Delete("/", needsID)
+	router.Delete("/*", ms.Gate.orMessage(ms.remove))
+	return router
+}
 
 // clientMember is a member as the client port shows it: docs/dev/spec/cluster.md, section 2.
 type clientMember struct {
@@ -23,15 +57,8 @@ type clientMember struct {
 	Name       string   `json:"name"`
 	PeerURLs   []string `json:"peerURLs"`
 	ClientURLs []string `json:"clientURLs"`
-	Role       string   `json:"role,omitempty"` // in the list: see Roles
+	Role       string   `json:"role,omitempty"` // only in the list
 	Site       string   `json:"site,omitempty"`
-}
-
-// Roles is implemented by a Server that can have members without a vote.
-type Roles interface {
-	// MemberRole is "replica" or "standby" for a member that does not vote, and otherwise "". It is
-	// also "" for one that is about to vote, as etcd 2.3 shows every new member.
-	MemberRole(id uint64) string
 }
 
 func newClientMember(m store.Member) clientMember {
@@ -40,98 +67,55 @@ func newClientMember(m store.Member) clientMember {
 	}
 }
 
-// listed makes no URLs an empty list instead of null.
-func listed(urls []string) []string {
-	if urls == nil {
-		return []string{}
-	}
-	return urls
-}
-
-// MemberError is a refused change of the membership, as the client gets to see it.
-type MemberError struct {
-	Status  int
-	Message string
-}
-
-// Error is the message.
-func (e *MemberError) Error() string { return e.Message }
-
-// NoSuchMember is the answer about an ID that nobody has.
-func NoSuchMember(id string) *MemberError {
-	return &MemberError{http.StatusNotFound, "No such member: " + id}
-}
-
 // countChange counts the lookup that etcd makes before a change of members. It refuses nothing.
-func (h *handler) countChange(_ http.ResponseWriter, r *http.Request) bool {
-	if r.Method == http.MethodPost || !isRead(r) && strings.TrimSuffix(r.URL.Path, "/") != membersRoute {
-		h.server.View().CountAuthLookup()
+func (ms *Members) countChange(_ http.ResponseWriter, r *http.Request) bool {
+	if r.Method == http.MethodPost || (!isRead(r) && chi.URLParam(r, "*") != "") {
+		ms.Server.View().CountAuthLookup()
 	}
 	return true
 }
 
-// serveMembers tells anybody who the members are, and changes them.
-func (h *handler) serveMembers(w http.ResponseWriter, r *http.Request) error {
-	rest := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, membersRoute), "/")
-	w.Header()["X-Etcd-Cluster-Id"] = h.clusterID
-	switch {
-	case r.Method == http.MethodGet:
-		if err := h.awaitMemberList(w, r); err != nil {
-			return err
-		}
-		h.getMembers(w, rest)
-	case r.Method == http.MethodPost:
-		return h.addMember(w, r)
-	case rest == "":
-		notAllowed(w, nil)
-	default:
-		return h.changeMember(w, r, rest)
+func (ms *Members) all() []store.Member {
+	if lister, ok := ms.Server.(ability.MemberLister[store.Member]); ok {
+		return lister.ListedMembers()
 	}
-	return nil
+	return ms.Server.View().Members()
 }
 
-func (h *handler) getMembers(w http.ResponseWriter, rest string) {
-	members := h.server.View().Members()
-	if lister, ok := h.server.(ability.MemberLister[store.Member]); ok {
-		members = lister.ListedMembers()
-	}
-	switch rest {
-	case "":
-		list := make([]clientMember, 0, len(members))
-		for _, m := range members {
-			shown := newClientMember(m)
-			if roles, ok := h.server.(Roles); ok {
-				shown.Role = roles.MemberRole(m.ID)
-			}
-			list = append(list, shown)
+func (ms *Members) list(w http.ResponseWriter, _ *http.Request) {
+	list := []clientMember{}
+	for _, m := range ms.all() {
+		shown := newClientMember(m)
+		if ms.RoleOf != nil {
+			shown.Role = ms.RoleOf(m.ID)
 		}
-		writeJSON(w, http.StatusOK, struct {
-			Members []clientMember `json:"members"`
-		}{list})
-	case "leader":
-		leader := h.server.Leader()
-		i := slices.IndexFunc(members, func(m store.Member) bool { return m.ID == leader })
-		if leader == 0 || i < 0 {
-			writeMessage(w, http.StatusServiceUnavailable, "During election")
-			return
-		}
-		writeJSON(w, http.StatusOK, newClientMember(members[i]))
-	default:
-		writeMessage(w, http.StatusNotFound, "Not found")
+		list = append(list, shown)
 	}
+	writeJSON(w, http.StatusOK, struct {
+		Members []clientMember `json:"members"`
+	}{list})
+}
+
+func (ms *Members) leader(w http.ResponseWriter, _ *http.Request) {
+	members, leader := ms.all(), ms.Server.Leader()
+	i := slices.IndexFunc(members, func(m store.Member) bool { return m.ID == leader })
+	if leader == 0 || i < 0 {
+		writeMessage(w, http.StatusServiceUnavailable, "During election")
+		return
+	}
+	writeJSON(w, http.StatusOK, newClientMember(members[i]))
 }
 
 // serveMachines lists the client URLs of all members: docs/dev/spec/cluster.md, section 3. A member that
 // cannot serve puts the leader last, because python-etcd fails over to the last URL. Otherwise that client
 // could alternate between two such members for ever.
-func (h *handler) serveMachines(w http.ResponseWriter, r *http.Request) {
-	if err := h.awaitMemberList(w, r); err != nil {
-		h.failMessage(w, r, err)
+func (ms *Members) serveMachines(w http.ResponseWriter, r *http.Request) {
+	if !ms.awaitList(w, r) {
 		return
 	}
 	var urls, last []string
-	for _, m := range h.server.View().Members() {
-		if h.recommends(m.ID) {
+	for _, m := range ms.Server.View().Members() {
+		if ms.recommends(m.ID) {
 			last = append(last, m.ClientURLs...)
 		} else {
 			urls = append(urls, m.ClientURLs...)
@@ -142,13 +126,37 @@ func (h *handler) serveMachines(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, strings.Join(append(urls, last...), ", "))
 }
 
-// addMember answers a POST, on whatever path below the collection.
-func (h *handler) addMember(w http.ResponseWriter, r *http.Request) error {
+// recommends reports whether this member cannot serve, and another member is the best choice for its clients.
+func (ms *Members) recommends(id uint64) bool {
+	server, ok := ms.Server.(ability.FailoverServer)
+	return ok && server.SendsElsewhere() && server.LastLeader() == id
+}
+
+// awaitList waits until the member list can lead clients to the cluster. A client that asks
+// for the list before its first request learns from a header that it should use another member.
+func (ms *Members) awaitList(w http.ResponseWriter, r *http.Request) bool {
+	server, ok := ms.Server.(ability.FailoverServer)
+	if !ok {
+		return true
+	}
+	err := server.AwaitMemberList(detachedContext(r))
+	if server.CatchingUp() {
+		w.Header().Set("X-Pando-Catching-Up", "true")
+	}
+	if err != nil {
+		failover.Force(w.Header(), r) // even without a leader, any other member has a better list
+		ms.Gate.failMessage(w, r, err)
+	}
+	return err == nil
+}
+
+// add answers a POST, on whatever path below the collection.
+func (ms *Members) add(w http.ResponseWriter, r *http.Request) error {
 	urls, err := peerURLsOf(w, r)
 	if err != nil {
 		return err
 	}
-	m, err := h.server.AddMember(detachedContext(r), urls)
+	m, err := ms.Server.AddMember(detachedContext(r), urls)
 	if err != nil {
 		return err
 	}
@@ -156,24 +164,41 @@ func (h *handler) addMember(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// changeMember answers a PUT or DELETE of one member.
-func (h *handler) changeMember(w http.ResponseWriter, r *http.Request, text string) error {
+func (ms *Members) update(w http.ResponseWriter, r *http.Request) error {
+	id, err := memberIDOf(r)
+	if err != nil {
+		return err
+	}
+	urls, err := peerURLsOf(w, r)
+	if err != nil {
+		return err
+	}
+	if err := ms.Server.UpdateMember(detachedContext(r), id, urls); err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+func (ms *Members) remove(w http.ResponseWriter, r *http.Request) error {
+	id, err := memberIDOf(r)
+	if err != nil {
+		return err
+	}
+	if err := ms.Server.RemoveMember(detachedContext(r), id); err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+func memberIDOf(r *http.Request) (uint64, error) {
+	text := chi.URLParam(r, "*")
 	id, err := strconv.ParseUint(text, 16, 64)
 	if err != nil {
-		return NoSuchMember(text)
+		return 0, noSuchMember(text)
 	}
-	if r.Method == http.MethodDelete {
-		err = h.server.RemoveMember(detachedContext(r), id)
-	} else {
-		var urls []string
-		if urls, err = peerURLsOf(w, r); err == nil {
-			err = h.server.UpdateMember(detachedContext(r), id, urls)
-		}
-	}
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return id, nil
 }
 
 // peerURLsOf reads the body of a change: JSON with a list of peer URLs, in which nothing else counts.
@@ -187,20 +212,20 @@ func peerURLsOf(w http.ResponseWriter, r *http.Request) ([]string, error) {
 		if err == errTooLong {
 			status = http.StatusRequestEntityTooLarge
 		}
-		return nil, &MemberError{status, err.Error()}
+		return nil, &memberError{Status: status, Message: err.Error()}
 	}
 	var body struct {
 		PeerURLs []string `json:"peerURLs"`
 	}
-	if err := decodeJSON(text, &body); err != nil {
+	if err := json.Unmarshal(text, &body); err != nil {
 		if mediaType(r) != "application/json" {
 			return nil, badContentType(r)
 		}
-		return nil, &MemberError{http.StatusBadRequest, err.Error()}
+		return nil, &memberError{Status: http.StatusBadRequest, Message: err.Error()}
 	}
 	all, err := urls.Place{}.ParseList(body.PeerURLs)
 	if err != nil {
-		return nil, &MemberError{http.StatusBadRequest, err.Error()}
+		return nil, &memberError{Status: http.StatusBadRequest, Message: err.Error()}
 	}
 	return all, nil
 }
@@ -226,6 +251,6 @@ func mediaType(r *http.Request) string {
 	return strings.ToLower(given)
 }
 
-func badContentType(r *http.Request) *MemberError {
-	return &MemberError{http.StatusUnsupportedMediaType, "Bad Content-Type " + r.Header.Get("Content-Type") + ", accept application/json"}
+func badContentType(r *http.Request) *memberError {
+	return &memberError{Status: http.StatusUnsupportedMediaType, Message: "Bad Content-Type " + r.Header.Get("Content-Type") + ", accept application/json"}
 }

@@ -9,34 +9,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"pando/store"
 )
 
-// The lone member takes every change, and remembers it; a test may set what it refuses them with.
-
-func (s *lone) AddMember(_ context.Context, urls []string) (store.Member, error) {
-	s.changes = append(s.changes, fmt.Sprint("add ", urls))
-	return store.Member{ID: 0xbeef, PeerURLs: urls}, s.refusal
-}
-
-func (s *lone) UpdateMember(_ context.Context, id uint64, urls []string) error {
-	s.changes = append(s.changes, fmt.Sprintf("update %x %v", id, urls))
-	return s.refusal
-}
-
-func (s *lone) RemoveMember(_ context.Context, id uint64) error {
-	s.changes = append(s.changes, fmt.Sprintf("remove %x", id))
-	return s.refusal
-}
-
 // change sends a request that changes the membership.
-func (g *rig) change(method, target, contentType, body string) *recorder {
+func change(g *rig, method, target, contentType, body string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, target, strings.NewReader(body))
 	if contentType != "" {
 		r.Header.Set("Content-Type", contentType)
 	}
-	w := newRecorder()
+	w := httptest.NewRecorder()
 	g.handler.ServeHTTP(w, r)
 	return w
 }
@@ -80,7 +61,7 @@ func TestMemberChanges(t *testing.T) {
 		{"DELETE", members, "", "", 405, "Method Not Allowed\n", ""},
 	} {
 		g := newRig(t, Options{})
-		w := g.change(c.method, c.target, c.contentType, c.body)
+		w := change(g, c.method, c.target, c.contentType, c.body)
 		var changes []string
 		if c.change != "" {
 			changes = []string{c.change}
@@ -112,7 +93,7 @@ func TestMemberSpellings(t *testing.T) {
 	} {
 		for _, body := range bodies {
 			g := newRig(t, Options{})
-			added, moved := g.change("POST", "/v2/members", contentType, body), g.change("PUT", "/v2/members/c1", contentType, body)
+			added, moved := change(g, "POST", "/v2/members", contentType, body), change(g, "PUT", "/v2/members/c1", contentType, body)
 			if added.Code != 201 || moved.Code != 204 || !slices.Equal(g.changes, []string{"add [http://a:1]", "update c1 [http://a:1]"}) {
 				t.Errorf("%q, %s: %d %s, %d %s, changes %q", contentType, body, added.Code, added.Body, moved.Code, moved.Body, g.changes)
 			}
@@ -127,7 +108,7 @@ func TestMemberChangeFromAPage(t *testing.T) {
 		r := httptest.NewRequest("POST", "/v2/members", strings.NewReader(`{"peerURLs":["http://a:1"]}`))
 		r.Header.Set("Origin", "http://elsewhere.example")
 		r.Header.Set("Content-Type", contentType)
-		w := newRecorder()
+		w := httptest.NewRecorder()
 		if g.handler.ServeHTTP(w, r); w.Code != want || (len(g.changes) > 0) != (want == 201) {
 			t.Errorf("%q: %d %s, changes %q", contentType, w.Code, w.Body, g.changes)
 		}
@@ -140,17 +121,17 @@ func TestRefusedMemberChanges(t *testing.T) {
 		status int
 		answer string
 	}{
-		{&MemberError{http.StatusConflict, "etcdserver: peerURL exists"}, 409, `{"message":"etcdserver: peerURL exists"}`},
+		{&MemberError{Status: http.StatusConflict, Message: "etcdserver: peerURL exists"}, 409, `{"message":"etcdserver: peerURL exists"}`},
 		{fmt.Errorf("wrapped: %w", NoSuchMember("c1")), 404, `{"message":"No such member: c1"}`},
 		{context.DeadlineExceeded, 500, `{"message":"Internal Server Error"}`},
 		{errors.New("what only the log is told"), 500, `{"message":"Internal Server Error"}`},
 	} {
 		g := newRig(t, Options{})
 		g.refusal = c.err
-		for _, w := range []*recorder{
-			g.change("POST", "/v2/members", "application/json", `{"peerURLs":["http://a:1"]}`),
-			g.change("PUT", "/v2/members/c1", "application/json", `{"peerURLs":["http://a:1"]}`),
-			g.change("DELETE", "/v2/members/c1", "", ""),
+		for _, w := range []*httptest.ResponseRecorder{
+			change(g, "POST", "/v2/members", "application/json", `{"peerURLs":["http://a:1"]}`),
+			change(g, "PUT", "/v2/members/c1", "application/json", `{"peerURLs":["http://a:1"]}`),
+			change(g, "DELETE", "/v2/members/c1", "", ""),
 		} {
 			if w.Code != c.status || w.Body.String() != c.answer {
 				t.Errorf("%v: %d %s", c.err, w.Code, w.Body)
@@ -164,5 +145,5 @@ func TestRefusedMemberChanges(t *testing.T) {
 			t.Error("a server that stops answers")
 		}
 	}()
-	g.change("DELETE", "/v2/members/c1", "", "")
+	change(g, "DELETE", "/v2/members/c1", "", "")
 }

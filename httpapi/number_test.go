@@ -9,11 +9,11 @@ import (
 func TestTxnTakesAnySpellingOfAWholeNumber(t *testing.T) {
 	for _, sixty := range strings.Fields(`60 60.0 60.000 6e1 6E+1 0.6e2 600e-1 0.06E3 "60" "60.0" "060"`) {
 		op := `{"method":"PUT","key":"k","value":N,"ttl":N,"prevIndex":N}`
-		b, err := parseTxn(`{"ops":[`+strings.ReplaceAll(op, "N", sixty)+`]}`, 1, testTime)
+		b, err := parseTxn(`{"ops":[`+strings.ReplaceAll(op, "N", sixty)+`]}`, 1, parseTime)
 		if err != nil {
 			t.Fatalf("%s: %v", sixty, err)
 		}
-		got, end := b.ops[0], testTime.Add(time.Minute).UnixNano()
+		got, end := b.ops[0], parseTime.Add(time.Minute).UnixNano()
 		if got.PrevIndex != 60 || got.Expiration != end || got.Val != strings.Trim(sixty, `"`) {
 			t.Errorf("%s: %+v", sixty, got)
 		}
@@ -38,7 +38,7 @@ func TestTxnRefusalsGiveTheTrueReason(t *testing.T) {
 		put + `"PrevExist":null`:        `field "PrevExist"`,
 		`"Method":"PUT","Key":"k"`:      `field "Method"`,
 	} {
-		_, err := parseTxn(`{"ops":[{`+fields+`}]}`, 1, testTime)
+		_, err := parseTxn(`{"ops":[{`+fields+`}]}`, 1, parseTime)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", fields, err)
 		}

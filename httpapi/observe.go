@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/go-chi/chi/v5"
 	"go.uber.org/zap"
 
 	"pando/internal/history/traffic"
@@ -14,41 +13,14 @@ import (
 	"pando/store"
 )
 
-// Observer receives each answered request, for metrics. It does not receive watches, whose time is
-// not the server's, nor requests whose connection was cut.
-type Observer interface {
-	// Route returns the function to call with each answer of a route: with the method as the
-	// metrics name it, the status, and the time since the end of the request's head. Route is
-	// called once for each route; the function is called from any goroutine.
-	Route(name string) func(method string, status int, took time.Duration)
-	// Slow is called for each request that took longer than Options.Slow.
-	Slow()
-	// KeyV2 is called for each request on the keys API, with its key.
-	KeyV2(key string)
-}
-
 // quorumGet is the method that etcd's metrics have for quorum reads.
 const quorumGet = "QGET"
-
-// noObserver is the Observer of a server that has none.
-type noObserver struct{}
-
-func (noObserver) Route(string) func(string, int, time.Duration) {
-	return func(string, int, time.Duration) {}
-}
-
-func (noObserver) Slow() {}
-
-func (noObserver) KeyV2(string) {}
-
-// Timing tells where the time of a command went. Server.Do fills in the one that TimingOf returns.
-type Timing = outcome.Timing
 
 // timingContext is a context with a Timing. It must not be used for a second command: a timeout
 // that passes just as Server.Do returns still reads it, from a goroutine of package context.
 type timingContext struct {
 	context.Context
-	timing Timing
+	timing outcome.Timing
 }
 
 // Value finds the Timing.
@@ -57,12 +29,6 @@ func (t *timingContext) Value(key any) any {
 		return &t.timing
 	}
 	return t.Context.Value(key)
-}
-
-// TimingOf returns the Timing to fill in for a command, nil if nobody asks for one.
-func TimingOf(ctx context.Context) *Timing {
-	t, _ := ctx.Value(outcome.TimingKey{}).(*Timing)
-	return t
 }
 
 // progress is when a request on the keys API reached which step, for metrics and the log of slow
@@ -74,11 +40,11 @@ type progress struct {
 	ttl         ttlStart
 	found       *store.Node // what a GET asks for, if that has been looked up
 	started     time.Time
-	read        time.Duration // until it was parsed
-	executed    time.Duration // until the log or the quorum had answered; 0 if neither was asked
-	timing      Timing        // of a write
-	status      int           // 0 for a watch
-	password    time.Duration // that the check of one took, after read; 0 if it was remembered
+	read        time.Duration  // until it was parsed
+	executed    time.Duration  // until the log or the quorum had answered; 0 if neither was asked
+	timing      outcome.Timing // of a write
+	status      int            // 0 for a watch
+	password    time.Duration  // that the check of one took, after read; 0 if it was remembered
 	client      *traffic.Client
 	sent        int64 // bytes of the answer
 }
@@ -92,7 +58,7 @@ func (p *progress) user() string {
 }
 
 // observe reports an answered request to the observer, and to the log if it was slow.
-func (h *handler) observe(r *http.Request, p *progress, quorum bool) {
+func (h *keysHandler) observe(r *http.Request, p *progress, quorum bool) {
 	p.client.Transferred(requestBytes(r) + int(p.sent))
 	if p.status == 0 {
 		return
@@ -102,18 +68,14 @@ func (h *handler) observe(r *http.Request, p *progress, quorum bool) {
 		method = quorumGet
 	}
 	took := h.Now().Sub(p.started)
-	h.keysAnswered(method, p.status, took)
+	h.answered(method, p.status, took)
 	if h.Tracer != nil {
-		route := keysRoute
-		if p.raw {
-			route = rawRoute
-		}
-		h.trace(r, route, p, took)
+		h.trace(r, p, took)
 	}
 	h.logIfSlow(r, p, took)
 }
 
-func (h *handler) logIfSlow(r *http.Request, p *progress, took time.Duration) {
+func (h *keysHandler) logIfSlow(r *http.Request, p *progress, took time.Duration) {
 	if h.slow.Is(took) {
 		h.Observer.Slow()
 		h.slow.Write(func() []zap.Field { return slowRequest(r, p, took) })
@@ -133,7 +95,7 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 	if p.password > 0 {
 		fields = append(fields, zap.Duration("password", p.password))
 	}
-	if p.timing != (Timing{}) {
+	if p.timing != (outcome.Timing{}) {
 		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync+network", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
 	} else if p.status >= http.StatusInternalServerError {
 		fields = append(fields, slowlog.Unanswered())
@@ -144,31 +106,30 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 	return append(fields, zap.Duration("encode", took-max(p.read+p.password, p.executed)))
 }
 
-// observed tells the observer of a route that is not the keys'.
-func (h *handler) observed(route string, f http.HandlerFunc) http.HandlerFunc {
-	answered := h.Observer.Route(route)
-	return func(w http.ResponseWriter, r *http.Request) {
-		method, began := r.Method, time.Now()
-		s := &statusWriter{ResponseWriter: w, status: http.StatusOK}
-		f(s, r)
-		answered(method, s.status, time.Since(began))
-		if h.Tracer != nil {
-			h.trace(r, chi.RouteContext(r.Context()).RoutePattern(), &progress{started: began, status: s.status}, time.Since(began))
-		}
+// trace sends the span of a request, with the same stages as the line about a slow request.
+func (h *keysHandler) trace(r *http.Request, p *progress, took time.Duration) {
+	route := keysRoute
+	if p.raw {
+		route = rawRoute
 	}
+	span := startSpan(h.Tracer, r, route, p.started)
+	if span == nil {
+		return
+	}
+	span.Stage("request", 0, p.read)
+	admitted := p.read + p.password
+	if p.password > 0 {
+		span.Stage("password", p.read, admitted)
+	}
+	if p.executed > 0 {
+		span.Stage("log", admitted, p.executed)
+	}
+	if t := p.timing; t != (outcome.Timing{}) {
+		span.WriteStages(t.Queue, t.Commit, t.Apply, p.executed)
+	}
+	span.Stage("encode", max(admitted, p.executed), took)
+	endSpan(span, r, route, p.status, took)
 }
 
-// statusWriter remembers the status.
-type statusWriter struct {
-	http.ResponseWriter
-	status int
-}
-
-// WriteHeader notes the status.
-func (s *statusWriter) WriteHeader(status int) {
-	s.status = status
-	s.ResponseWriter.WriteHeader(status)
-}
-
-// Unwrap lets http.ResponseController through.
-func (s *statusWriter) Unwrap() http.ResponseWriter { return s.ResponseWriter }
+// requestBytes is about how long a request is without its header fields.
+func requestBytes(r *http.Request) int { return len(r.RequestURI) + int(max(r.ContentLength, 0)) }

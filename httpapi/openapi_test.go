@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,11 +11,42 @@ import (
 	"pando/test/harness/must"
 )
 
-// namesIn returns the names that a pattern finds in a source file, for code that has no list of them.
-func namesIn(t *testing.T, file, pattern string) (names []string) {
-	t.Helper()
-	for _, match := range regexp.MustCompile(pattern).FindAllSubmatch(must.Read(t, file), -1) {
-		names = append(names, string(match[1]))
+// OpenAPI is the description that a client port serves.
+type OpenAPI struct {
+	*openapi3.T
+	t *testing.T
+}
+
+// LoadOpenAPI gets the description from a new Rig.
+func LoadOpenAPI(t *testing.T) OpenAPI {
+	api, err := openapi3.NewLoader().LoadFromData(newRig(t, Options{}).do("GET", "/openapi.yaml", "").Body.Bytes())
+	must.Succeed(t, err)
+	return OpenAPI{api, t}
+}
+
+// Compare fails the test unless two lists have the same names.
+func (api OpenAPI) Compare(what string, described, served []string) {
+	described = slices.Compact(slices.Sorted(slices.Values(described)))
+	served = slices.Compact(slices.Sorted(slices.Values(served)))
+	if !slices.Equal(described, served) {
+		api.t.Errorf("%s: docs/openapi.yaml has %q, but the server has %q", what, described, served)
+	}
+}
+
+// Expect fails the test unless a route is described with exactly these parameters.
+func (api OpenAPI) Expect(route string, served []string) {
+	api.Compare(route, api.Inputs(route), served)
+}
+
+// Inputs returns the described parameters of a route such as "GET,HEAD /v2/raw/{key}".
+func (api OpenAPI) Inputs(route string) (names []string) {
+	methods, path, _ := strings.Cut(route, " ")
+	for method := range strings.SplitSeq(methods, ",") {
+		item := api.Paths.Value(path)
+		if item == nil || item.GetOperation(method) == nil {
+			api.t.Fatalf("docs/openapi.yaml lacks %s %s", method, path)
+		}
+		names = append(names, describedInputs(item.GetOperation(method))...)
 	}
 	return names
 }
@@ -28,63 +58,8 @@ func describedInputs(operation *openapi3.Operation) (names []string) {
 			names = append(names, p.Value.Name)
 		}
 	}
-	if body := operation.RequestBody; body != nil && body.Value.Content[formType] != nil {
-		names = slices.AppendSeq(names, maps.Keys(body.Value.Content[formType].Schema.Value.Properties))
+	if body := operation.RequestBody; body != nil && body.Value.Content[rigFormType] != nil {
+		names = slices.AppendSeq(names, maps.Keys(body.Value.Content[rigFormType].Schema.Value.Properties))
 	}
 	return names
-}
-
-func TestOpenAPIHasEveryRouteAndParameter(t *testing.T) {
-	api, err := openapi3.NewLoader().LoadFromData(openAPI())
-	must.Succeed(t, err)
-	compare := func(what string, described, served []string) {
-		described = slices.Compact(slices.Sorted(slices.Values(described)))
-		served = slices.Compact(slices.Sorted(slices.Values(served)))
-		if !slices.Equal(described, served) {
-			t.Errorf("%s: docs/openapi.yaml has %q, but the server has %q", what, described, served)
-		}
-	}
-	onKeys := func(names []string) []string { // only transactions take prevTag
-		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "prevTag" })
-	}
-	const fromQuery = `query(?:\[|\.Get\(|\.Has\()"(\w+)"`
-	var additions []string
-	for _, p := range addedParameters {
-		additions = append(additions, p.name)
-	}
-	for route, served := range map[string][]string{
-		"GET,HEAD,PUT,POST,DELETE /v2/keys/{key}": append(onKeys(paramNames[:]), additions...),
-
-		"PUT /v2/keys/{key}":          opFields["PUT"],
-		"POST /v2/keys/{key}":         opFields["POST"],
-		"DELETE /v2/keys/{key}":       onKeys(opFields["DELETE"]),
-		"GET /v2/keys":                append([]string{"recursive", "sorted", "quorum", "wait", "waitIndex", "stream"}, additions...),
-		"GET,HEAD /v2/raw/{key}":      rawReadParameters,
-		"PUT /v2/raw/{key}":           rawWriteParameters,
-		"DELETE /v2/raw/{key}":        rawDeleteParameters,
-		"POST /v2/txn":                {"encoding"},
-		"GET,POST /v2/members":        nil,
-		"GET /v2/members/leader":      nil,
-		"PUT,DELETE /v2/members/{id}": nil,
-		"GET /health":                 namesIn(t, "status.go", fromQuery),
-		"GET /livez":                  namesIn(t, "probes.go", fromQuery),
-		"GET /readyz":                 namesIn(t, "probes.go", fromQuery),
-	} {
-		methods, path, _ := strings.Cut(route, " ")
-		var described []string
-		for method := range strings.SplitSeq(methods, ",") {
-			item := api.Paths.Value(path)
-			if item == nil || item.GetOperation(method) == nil {
-				t.Fatalf("docs/openapi.yaml lacks %s %s", method, path)
-			}
-			described = append(described, describedInputs(item.GetOperation(method))...)
-		}
-		compare(route, described, served)
-	}
-	fields := api.Components.Schemas["Operation"].Value.Properties
-	compare("an operation of a transaction", slices.Collect(maps.Keys(fields)), knownFields)
-	for _, path := range []string{"/v2/keys/{key}", "/v2/raw/{key}"} {
-		allowed := newRig(t, Options{}).do("PATCH", path, "").Header().Get("Allow")
-		compare("the methods of "+path, slices.Collect(maps.Keys(api.Paths.Value(path).Operations())), strings.Split(allowed, ","))
-	}
 }

@@ -3,11 +3,14 @@ package httpapi
 import (
 	"net/http"
 	"strings"
+	"sync"
+
+	"pando/docs"
 )
 
-// notFound answers as etcd does, except that it leads a browser from / to the web page.
-func (h *handler) notFound(w http.ResponseWriter, r *http.Request) {
-	if h.Page != nil && r.URL.Path == "/" && isRead(r) && isFromBrowser(r) {
+// notFoundOrPage answers as etcd does, except that it leads a browser from / to the web page.
+func notFoundOrPage(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/" && isRead(r) && isFromBrowser(r) {
 		redirectToPage(http.StatusFound)(w, r)
 		return
 	}
@@ -28,4 +31,15 @@ func redirectToPage(status int) http.HandlerFunc {
 		w.Header().Set("Location", "ui/")
 		w.WriteHeader(status)
 	}
+}
+
+// openAPI is read once, so that all responses share one copy. The file is built in.
+var openAPI = sync.OnceValue(func() []byte {
+	text, _ := docs.Files.ReadFile("openapi.yaml")
+	return text
+})
+
+func serveOpenAPI(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/yaml")
+	_, _ = w.Write(openAPI()) // the client may have left
 }

@@ -26,7 +26,7 @@ func TestOnlyBrowsersAreLedToThePage(t *testing.T) {
 		r := httptest.NewRequest(c.method, c.path, nil)
 		r.Header.Set("User-Agent", c.agent)
 		r.Header.Set("Accept", c.accept)
-		w := newRecorder()
+		w := httptest.NewRecorder()
 		c.handler.ServeHTTP(w, r)
 		location := w.Header().Get("Location")
 		if w.Code != c.status || (location == "ui/") == (c.status == 404) {

@@ -2,8 +2,15 @@ package httpapi
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 )
+
+// maxParameters is how many pairs a query or a form may have, as in net/url.
+const maxParameters = 10_000
+
+// omitValuesParameter has the name that etcd 3 uses on keysRoute.
+const omitValuesParameter = "noValueOnSuccess"
 
 // param is a parameter that the keys API knows.
 type param int
@@ -115,4 +122,18 @@ func paramOf(name string) (i param, known bool) {
 func isParameter(name string) bool {
 	_, known := paramOf(name)
 	return known || name == omitValuesParameter
+}
+
+// parseFlag reads a boolean parameter, and reports whether it is valid.
+func parseFlag(text string, to *bool) bool {
+	b, err := strconv.ParseBool(text)
+	*to = b
+	return err == nil
+}
+
+// parseCount reads a positive number, and reports whether it is valid.
+func parseCount(text string, to *int) bool {
+	n, err := strconv.ParseUint(text, 10, 31)
+	*to = int(n)
+	return err == nil && n > 0
 }

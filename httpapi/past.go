@@ -23,21 +23,7 @@ import (
 
 // The past has routes of its own. A server that does not know them answers 404, whereas it would
 // ignore a parameter and show its present.
-const (
-	pastRoute     = "/v2/past"
-	pastKeysRoute = "/v2/past/keys"
-)
-
-// IsPast reports whether a path is one of the routes of the past, whose answers may take long.
-func IsPast(path string) bool { return strings.HasPrefix(path, pastRoute) }
-
-func (h *handler) pastRoutes(handle register) {
-	if h.Past != nil {
-		handle(pastRoute, "past", h.serveMoment, onlyGet)
-		handle(pastKeysRoute, "past", h.servePastKeys, onlyGet)
-		handle(pastKeysRoute+"/*", "past", h.servePastKeys, onlyGet)
-	}
-}
+const pastKeysRoute = "/v2/past/keys"
 
 // moment is when a request wants to look. At most one field is set; without any it is now.
 type moment struct {
@@ -84,7 +70,7 @@ func momentOf(query url.Values, now time.Time) (m moment, err error) {
 }
 
 // serveMoment says which index and revision were current at a time, and how far the past reaches.
-func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
+func (h *keysHandler) serveMoment(w http.ResponseWriter, r *http.Request) {
 	var answer struct {
 		past.Moment
 		Oldest     past.Moment `json:"oldest"`
@@ -110,14 +96,14 @@ func (h *handler) serveMoment(w http.ResponseWriter, r *http.Request) {
 	}
 	answer.Oldest = h.Past.Oldest()
 	if query.Has("dir") {
-		answer.Shared = h.Guard.Now().ClassOfPath(path.Clean("/"+query.Get("dir")), true) == access.Shared
+		answer.Shared = h.gate.Guard.Now().ClassOfPath(path.Clean("/"+query.Get("dir")), true) == access.Shared
 		answer.EverShared = h.Past.EverShared()
 	}
 	writeJSON(w, http.StatusOK, answer)
 }
 
 // servePastKeys answers a GET of the keys API from an earlier state.
-func (h *handler) servePastKeys(w http.ResponseWriter, r *http.Request) {
+func (h *keysHandler) servePastKeys(w http.ResponseWriter, r *http.Request) {
 	r = r.Clone(r.Context()) // roles are matched against the path
 	r.URL.Path = keysRoute + strings.TrimPrefix(r.URL.Path, pastKeysRoute)
 	if err := h.readPast(w, r); err != nil {
@@ -125,7 +111,7 @@ func (h *handler) servePastKeys(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (h *handler) readPast(w http.ResponseWriter, r *http.Request) error {
+func (h *keysHandler) readPast(w http.ResponseWriter, r *http.Request) error {
 	key, _ := keyFromPath(r.URL.Path)
 	c, refused := parse(r.Method, key, r.URL.RawQuery, &form{}, h.Now())
 	if refused != nil {
@@ -166,7 +152,7 @@ func (h *handler) readPast(w http.ResponseWriter, r *http.Request) error {
 
 // resolve turns a time into an index. It returns a View if the moment is the present. A member that
 // is behind catches up first.
-func (h *handler) resolve(r *http.Request, m *moment, quorum bool, user string) (*store.View, error) {
+func (h *keysHandler) resolve(r *http.Request, m *moment, quorum bool, user string) (*store.View, error) {
 	if !m.time.IsZero() {
 		then, err := h.when(r, m.time, user)
 		if err != nil {
@@ -190,8 +176,8 @@ func (h *handler) resolve(r *http.Request, m *moment, quorum bool, user string) 
 	return nil, nil
 }
 
-func (h *handler) when(r *http.Request, at time.Time, user string) (past.Moment, error) {
-	leave, err := h.enter(r, access.Moment, user)
+func (h *keysHandler) when(r *http.Request, at time.Time, user string) (past.Moment, error) {
+	leave, err := h.gate.enter(r, access.Moment, user)
 	if err != nil {
 		return past.Moment{}, err
 	}
@@ -201,13 +187,13 @@ func (h *handler) when(r *http.Request, at time.Time, user string) (past.Moment,
 
 // readReplayed answers from a replay. Once the answer begins, the request has no place any more, and
 // is charged only for the node that it shows.
-func (h *handler) readReplayed(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, m moment, user string) error {
-	leave, err := h.enter(r, access.Replay, user)
+func (h *keysHandler) readReplayed(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, m moment, user string) error {
+	leave, err := h.gate.enter(r, access.Replay, user)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	account := h.Budget.Account(r.Context())
+	account := h.gate.Budget.Account(r.Context())
 	hold := &budget.Hold{Account: account}
 	defer hold.Close()
 	var state *past.State
@@ -229,21 +215,21 @@ func (h *handler) readReplayed(w http.ResponseWriter, r *http.Request, c *store.
 	})
 	account.Await(shown)
 	defer account.Await(-shown)
-	return h.writePast(leavingWriter{chargedWriter{w, account}, begin}, r, c, a, state)
+	return h.writePast(LeaveOnWrite(chargedWriter{w, account}, begin), r, c, a, state)
 }
 
 // authorizePast decides once more, by today's rights: they may have changed during the replay. What
 // was shared then is guarded as what is shared now.
-func (h *handler) authorizePast(r *http.Request, c *store.Command, a *additions, then *store.View) error {
-	_, err := h.authorize(access.WithV2, func(v *store.View, now access.State) error {
+func (h *keysHandler) authorizePast(r *http.Request, c *store.Command, a *additions, then *store.View) error {
+	_, err := h.gate.authorize(access.WithV2, func(v *store.View, now access.State) error {
 		asked := claimOf(credentialsOf(r), r, c, a)
-		if err := asked.check(r.Context(), h.Guard, v, now); err != nil {
+		if err := asked.check(r.Context(), h.gate.Guard, v, now); err != nil {
 			return err
 		}
 		key := clientKey(c.Path)
 		wasShared := access.Shares(then.RecordedShares()).ClassOfPath(key, asked.subtree) == access.Shared
 		if wasShared || then.Index < now.ClosedInV2(key, asked.subtree) {
-			return h.Guard.Allow(r.Context(), v, now.Need(access.V2, access.Shared), asked.who, asked.want)
+			return h.gate.Guard.Allow(r.Context(), v, now.Need(access.V2, access.Shared), asked.who, asked.want)
 		}
 		return nil
 	})
@@ -259,7 +245,7 @@ type pastFacts struct {
 	Timed        []string  `json:"timed,omitempty"` // shared keys that expire, although their nodes do not say so
 }
 
-func (h *handler) factsOf(ctx context.Context, s *past.State, c *store.Command, a *additions) (pastFacts, error) {
+func (h *keysHandler) factsOf(ctx context.Context, s *past.State, c *store.Command, a *additions) (pastFacts, error) {
 	key := clientKey(c.Path)
 	facts := pastFacts{Index: s.View.Index, Time: s.Time.UTC(), ExpiresAbove: s.ExpiresAbove(key)}
 	if !c.Recursive { // the client need not have the right to the names below
@@ -272,7 +258,7 @@ func (h *handler) factsOf(ctx context.Context, s *past.State, c *store.Command, 
 }
 
 // writePast answers as read does, and adds the facts. They count for a missing key, too.
-func (h *handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, s *past.State) error {
+func (h *keysHandler) writePast(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, s *past.State) error {
 	a = cmp.Or(a, &additions{})
 	n, missing := s.View.Lookup(c.Path)
 	tagged := a.tag && missing == nil && n.Dir()
@@ -319,7 +305,7 @@ func shownTo(a *additions, key string, keys []string) (shown []string) {
 }
 
 // pastFailure gives an error of package past the form that fail knows.
-func (h *handler) pastFailure(w http.ResponseWriter, err error) error {
+func (h *keysHandler) pastFailure(w http.ResponseWriter, err error) error {
 	var beyond *past.BeyondReach
 	var refusal *budget.Refusal
 	switch {
@@ -334,3 +320,18 @@ func (h *handler) pastFailure(w http.ResponseWriter, err error) error {
 	}
 	return err
 }
+
+// chargedWriter is an answer whose memory is charged. It tells the budget whether its client reads.
+type chargedWriter struct {
+	http.ResponseWriter
+	account *budget.Account
+}
+
+// Write implements http.ResponseWriter.
+func (w chargedWriter) Write(p []byte) (int, error) {
+	defer w.account.Moved(len(p))
+	return w.ResponseWriter.Write(p)
+}
+
+// Unwrap lets http.ResponseController through.
+func (w chargedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -1,68 +1,20 @@
 package httpapi
 
-import (
-	"net/http"
-	"net/url"
-	"path"
-	"strings"
-
-	"pando/store"
-)
+import "strings"
 
 const (
+	// keysRoute serves keys as JSON.
 	keysRoute = "/v2/keys"
+	// rawRoute serves values without JSON.
+	rawRoute = "/v2/raw"
+	// txnRoute serves transactions.
+	txnRoute = "/v2/txn"
 	// keysPrefix is where the key space lies in the store.
 	keysPrefix = "/1"
-	maxDepth   = store.MaxElements
 )
 
-// isUnclean says whether a path has an empty, "." or ".." element, or nothing at all. One slash at
-// the end is clean.
-func isUnclean(p string) bool {
-	if p == "" {
-		return true
-	}
-	for rest := p; ; {
-		i := strings.IndexByte(rest, '/')
-		if i < 0 {
-			return false
-		}
-		rest = rest[i+1:]
-		switch {
-		case strings.HasPrefix(rest, "/"):
-			return true
-		case !strings.HasPrefix(rest, "."):
-		case rest == "." || rest == "..", strings.HasPrefix(rest, "./"), strings.HasPrefix(rest, "../"):
-			return true
-		}
-	}
-}
-
-// answerUnclean does not redirect on rawRoute. Without -L, curl -f would take the redirection for
-// the value, or for a successful write.
-func (h *handler) answerUnclean(w http.ResponseWriter, r *http.Request) {
-	if isRaw(r.URL.Path) {
-		h.fail(w, r, invalidField(`the path has an empty, "." or ".." element`))
-		return
-	}
-	redirectToClean(w, r)
-}
-
-// redirectToClean answers a request with an unclean path; nothing is executed. Decoding came first,
-// so an encoded ".." is resolved here as well and can never climb out of the key space inside the
-// store.
-func redirectToClean(w http.ResponseWriter, r *http.Request) {
-	clean := path.Clean("/" + r.URL.Path)
-	if strings.HasSuffix(r.URL.Path, "/") && clean != "/" {
-		clean += "/"
-	}
-	target := url.URL{Path: clean, RawQuery: r.URL.RawQuery}
-	status := http.StatusMovedPermanently
-	if r.ContentLength != 0 { // after a 301, clients drop the body, and so write an empty value
-		status = http.StatusTemporaryRedirect
-	}
-	http.Redirect(w, r, target.String(), status)
-}
+// isRaw reports whether a path is rawRoute or below it.
+func isRaw(path string) bool { return path == rawRoute || strings.HasPrefix(path, rawRoute+"/") }
 
 // keyFromPath returns the key in a clean path, "" for the root. The key begins with a slash and
 // does not end with one. ok is false if the path is below neither /v2/keys nor /v2/raw.
@@ -81,11 +33,6 @@ func keyAsSent(p string) (key string, ok bool) {
 		return strings.CutPrefix(p, rawRoute)
 	}
 	return key, true
-}
-
-// tooDeep says whether a key has more elements than may be stored.
-func tooDeep(key string, max int) bool {
-	return len(key) >= 2*max && strings.Count(key, "/") > max
 }
 
 // clientKey returns the key that clients know for a path in the store, "" for the root.

@@ -65,8 +65,8 @@ func FuzzIsUnclean(f *testing.F) {
 		if strings.HasSuffix(p, "/") && clean != "/" {
 			clean += "/"
 		}
-		if isUnclean(p) != (clean != p) {
-			t.Errorf("%q is said to be unclean: %v; cleaned it is %q", p, isUnclean(p), clean)
+		if IsUnclean(p) != (clean != p) {
+			t.Errorf("%q is said to be unclean: %v; cleaned it is %q", p, IsUnclean(p), clean)
 		}
 	})
 }

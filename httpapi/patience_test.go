@@ -3,54 +3,13 @@ package httpapi
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"pando/internal/host/pace"
 )
-
-// pipes is a listener without a network, so that time in a test is synctest's.
-type pipes struct {
-	conns  chan net.Conn
-	closed chan struct{}
-}
-
-func (p *pipes) Accept() (net.Conn, error) {
-	select {
-	case c := <-p.conns:
-		return c, nil
-	case <-p.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipes) Close() error   { close(p.closed); return nil }
-func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
-
-// withPatience runs a test in a bubble of its own time against a server in it.
-func withPatience(t *testing.T, test func(t *testing.T, g *rig, dial func() *client)) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newRig(t, Options{Now: time.Now})
-		test(t, g, g.listenInMemory(t))
-	})
-}
-
-// listenInMemory is listen for connections without a network, and so without buffers.
-func (g *rig) listenInMemory(t *testing.T) (dial func() *client) {
-	p := &pipes{make(chan net.Conn), make(chan struct{})}
-	serveOn(t, p, NewHTTPServer(g.handler, nil, DefaultLimits()))
-	return func() *client {
-		mine, theirs := net.Pipe()
-		p.conns <- theirs
-		t.Cleanup(func() { mine.Close() })
-		return newClient(t, mine)
-	}
-}
-
-// pass lets the bubble's time pass.
-func pass(d time.Duration) { <-time.After(d) }
 
 // checkCut waits for the end of a connection and says how long that took.
 func checkCut(t *testing.T, c *client, after time.Duration) {
@@ -87,17 +46,17 @@ func TestABodyThatNeverComesIsCut(t *testing.T) {
 		head := "PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Type: " + formType + "\r\nContent-Length: 70000\r\n\r\n"
 		c := dial()
 		c.send(head + "value=")
-		checkCut(t, c, paceTimeout)
+		checkCut(t, c, pace.Timeout)
 
 		c = dial()
 		c.send(head + "value=" + strings.Repeat("x", chunkSize))
-		pass(paceTimeout - 1)
+		pass(pace.Timeout - 1)
 		c.send(strings.Repeat("x", chunkSize))
-		checkCut(t, c, paceTimeout)
+		checkCut(t, c, pace.Timeout)
 		if g.View().Index != 3 {
 			t.Error("something was written")
 		}
-		if used := g.handler.(*handler).bodies.used.Load(); used != 0 {
+		if used := KeysOf(g.handler).Bodies.Used(); used != 0 {
 			t.Error(used, "bytes of the budget are lost")
 		}
 	})
@@ -110,7 +69,7 @@ func TestABodyThatIsNotReadIsNotWaitedForEither(t *testing.T) {
 			c := dial()
 			start := time.Now()
 			c.send(request + " HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{")
-			if _, err := io.Copy(io.Discard, c.r); err != nil || time.Since(start) != paceTimeout {
+			if _, err := io.Copy(io.Discard, c.r); err != nil || time.Since(start) != pace.Timeout {
 				t.Errorf("%s: %v after %v", request, err, time.Since(start))
 			}
 		}
@@ -125,7 +84,7 @@ func TestASlowBodyIsNotCut(t *testing.T) {
 		c := dial()
 		c.send("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Type: " + formType + "\r\nContent-Length: 70006\r\n\r\nvalue=")
 		for range 7 {
-			pass(paceTimeout / 5)
+			pass(pace.Timeout / 5)
 			c.send(strings.Repeat("x", 10_000))
 		}
 		if resp := c.answer("PUT"); resp.StatusCode != 201 {
@@ -175,7 +134,7 @@ func TestAListingThatNobodyReadsIsCut(t *testing.T) {
 		}
 		c := dial()
 		resp := c.get("/v2/keys/d")
-		pass(paceTimeout + time.Second)
+		pass(pace.Timeout + time.Second)
 		if _, err := io.Copy(io.Discard, resp.Body); err == nil {
 			t.Error("all of it came")
 		}
@@ -214,7 +173,7 @@ func TestAListingThatIsTakenInStepsIsNotCut(t *testing.T) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			pass(step * paceTimeout)
+			pass(step * pace.Timeout)
 		}
 	})
 }

@@ -11,14 +11,6 @@ import (
 	"time"
 )
 
-// HealthObserver is what an Observer implements to count health checks, too.
-type HealthObserver interface {
-	// Health is called for each answer of /health.
-	Health(ok bool)
-	// Probed is called for each check of a kind: livez or readyz.
-	Probed(kind, name string, ok bool)
-}
-
 // probes are the checks behind etcd 3.5's /livez and /readyz, under their names there.
 var probes = map[string][]string{
 	"/livez":  {"serializable_read"},
@@ -29,7 +21,7 @@ var probes = map[string][]string{
 const probePatience = time.Second
 
 // probe runs one check. Clients are kept away from a member that fails one of readyz.
-func (h *handler) probe(ctx context.Context, kind, name string) error {
+func (h *Health) probe(ctx context.Context, kind, name string) error {
 	switch {
 	case kind == "livez": // Kubernetes would restart a member that still reads its log
 	case name == "data_corruption":
@@ -41,12 +33,12 @@ func (h *handler) probe(ctx context.Context, kind, name string) error {
 	case name == "serializable_read":
 		ctx, cancel := context.WithTimeout(ctx, probePatience)
 		defer cancel()
-		return h.server.WaitReady(ctx)
+		return h.Server.WaitReady(ctx)
 	case name == "linearizable_read":
-		if !h.server.Healthy() { // it would take the request timeout to notice
+		if !h.Server.Healthy() { // it would take the request timeout to notice
 			return errors.New("writes cannot succeed now")
 		}
-		return h.server.ReadBarrier(ctx)
+		return h.Server.ReadBarrier(ctx)
 	case name == "non_learner" && h.Alarms().Standby:
 		return errors.New("not supported for learner")
 	}
@@ -54,7 +46,7 @@ func (h *handler) probe(ctx context.Context, kind, name string) error {
 }
 
 // serveProbes answers /KIND with all checks but those in the parameter exclude, and /KIND/NAME with one.
-func (h *handler) serveProbes(w http.ResponseWriter, r *http.Request) {
+func (h *Health) serveProbes(w http.ResponseWriter, r *http.Request) {
 	kind, one, _ := strings.Cut(strings.Trim(r.URL.Path, "/"), "/")
 	query := r.URL.Query()
 	var said strings.Builder
@@ -65,8 +57,8 @@ func (h *handler) serveProbes(w http.ResponseWriter, r *http.Request) {
 		}
 		found = true
 		err := h.probe(r.Context(), kind, name)
-		if counter, ok := h.Observer.(HealthObserver); ok {
-			counter.Probed(kind, name, err == nil)
+		if h.Observer != nil {
+			h.Observer.Probed(kind, name, err == nil)
 		}
 		if err != nil {
 			failed = true

@@ -11,12 +11,6 @@ import (
 	"pando/store"
 )
 
-// rawRoute serves values without JSON. Its requests take the steps of serveKey, like those of keysRoute.
-const rawRoute = "/v2/raw"
-
-// omitValuesParameter has the name that etcd 3 uses on keysRoute.
-const omitValuesParameter = "noValueOnSuccess"
-
 var (
 	rawMethods = []string{"HEAD,GET,PUT,DELETE"}
 
@@ -25,15 +19,13 @@ var (
 	rawDeleteParameters = []string{"prevValue", "prevIndex", "prevExist", omitValuesParameter}
 )
 
-func isRaw(path string) bool { return path == rawRoute || strings.HasPrefix(path, rawRoute+"/") }
-
 // readRawRequest returns the value that a PUT sends. It refuses whatever the route would otherwise
 // ignore, so that a misspelt condition writes nothing.
-func (h *handler) readRawRequest(w http.ResponseWriter, r *http.Request, f *form, p *progress) (value string, err error) {
+func (h *keysHandler) readRawRequest(w http.ResponseWriter, r *http.Request, f *form, p *progress) (value string, err error) {
 	if isRead(r) {
 		return "", checkRawNames(r, rawReadParameters)
 	}
-	value, err = f.readDecoded(w, r, h.Limits.BodyBytes)
+	value, err = f.readDecoded(w, r, h.BodyBytes)
 	if err != nil {
 		return "", err
 	}
@@ -112,7 +104,7 @@ func isBehind(v *store.View, r *http.Request) bool {
 
 // readRaw answers a GET or HEAD, or begins its wait. If the member is still behind the client's tag
 // after a quorum read, the cluster has been restored, and the current value is the answer.
-func (h *handler) readRaw(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) (err error) {
+func (h *keysHandler) readRaw(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) (err error) {
 	if c.Quorum || isBehind(v, r) {
 		if c.Wait && h.led().Err() != nil {
 			return errNoLeader
@@ -158,7 +150,7 @@ func asNotFound(missing *store.Error, path string) *store.Error {
 }
 
 // sendValue answers with the value of the file n, which v has at a path. It returns the bytes sent.
-func (h *handler) sendValue(w http.ResponseWriter, r *http.Request, v *store.View, path string, n *store.Node) int64 {
+func (h *keysHandler) sendValue(w http.ResponseWriter, r *http.Request, v *store.View, path string, n *store.Node) int64 {
 	h.setValueHeaders(w, v, n)
 	if r.Method == http.MethodHead {
 		w.Header()["Content-Length"] = []string{decimal(uint64(len(n.Value())))}
@@ -166,7 +158,7 @@ func (h *handler) sendValue(w http.ResponseWriter, r *http.Request, v *store.Vie
 		return 0
 	}
 	if isLong(n) {
-		pinned, release := h.pin(w, r, v, path, memoryOf(n))
+		pinned, release := h.gate.pin(w, r, v, path, memoryOf(n))
 		defer release()
 		w = pinned
 	}
@@ -183,7 +175,7 @@ func (h *handler) sendValue(w http.ResponseWriter, r *http.Request, v *store.Vie
 }
 
 // sendNotModified repeats the client's tag, because curl saves the tag of every response.
-func (h *handler) sendNotModified(w http.ResponseWriter, v *store.View, tag uint64) {
+func (h *keysHandler) sendNotModified(w http.ResponseWriter, v *store.View, tag uint64) {
 	setTag(w.Header(), tag)
 	h.setHeaders(w, v.Index, v)
 	w.WriteHeader(http.StatusNotModified)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pando/internal/guard/budget"
 	"pando/store"
 )
 
@@ -25,8 +26,8 @@ func rawRequest(request string, headers ...string) *http.Request {
 	return r
 }
 
-func (g *rig) raw(request string, headers ...string) *recorder {
-	w := newRecorder()
+func doRaw(g *rig, request string, headers ...string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
 	g.handler.ServeHTTP(w, rawRequest(request, headers...))
 	return w
 }
@@ -107,8 +108,8 @@ func TestRawRequests(t *testing.T) {
 		{"DELETE ", "", 400, "", `"errorCode":107`},
 	} {
 		g := newRig(t, Options{})
-		g.raw("PUT /d/k old")
-		w := g.raw(c.request, c.header)
+		doRaw(g, "PUT /d/k old")
+		w := doRaw(g, c.request, c.header)
 		h, written := w.Header(), g.View().Index > 4
 		writes := c.status < 300 && !isRead(rawRequest(c.request))
 		if w.Code != c.status || h.Get("ETag") != c.tag || !strings.Contains(w.Body.String(), c.text) ||
@@ -120,8 +121,8 @@ func TestRawRequests(t *testing.T) {
 
 func TestWatchersGetAValueThatTheWriterOmits(t *testing.T) {
 	g := newRig(t, Options{})
-	g.raw("PUT /k old")
-	g.raw("PUT /k?noValueOnSuccess=true new")
+	doRaw(g, "PUT /k old")
+	doRaw(g, "PUT /k?noValueOnSuccess=true new")
 	event := g.do("GET", "/v2/keys/k?wait=true&waitIndex=5", "").Body.String()
 	if !strings.Contains(event, `"new"`) || !strings.Contains(event, `"old"`) {
 		t.Error(event)
@@ -130,9 +131,9 @@ func TestWatchersGetAValueThatTheWriterOmits(t *testing.T) {
 
 func TestOtherMethodsOfRaw(t *testing.T) {
 	g := newRig(t, Options{})
-	g.raw("PUT /k 1")
+	doRaw(g, "PUT /k 1")
 	for _, request := range []string{"POST /k 2", "PATCH /k 2"} {
-		if w := g.raw(request); w.Code != 405 || w.Header().Get("Allow") != "HEAD,GET,PUT,DELETE" {
+		if w := doRaw(g, request); w.Code != 405 || w.Header().Get("Allow") != "HEAD,GET,PUT,DELETE" {
 			t.Errorf("%s: %d %v", request, w.Code, w.Header())
 		}
 	}
@@ -143,28 +144,28 @@ func TestOtherMethodsOfRaw(t *testing.T) {
 
 func TestRawBehindTheClientsTag(t *testing.T) {
 	g := newRig(t, Options{})
-	g.raw("PUT /k old")
-	g.barrier = func() { g.raw("PUT /k seen"); g.raw("PUT /k newer") }
-	if w := g.raw("GET /k", `If-None-Match: "4"`); w.Code != 304 || g.barrier == nil {
+	doRaw(g, "PUT /k old")
+	g.barrier = func() { doRaw(g, "PUT /k seen"); doRaw(g, "PUT /k newer") }
+	if w := doRaw(g, "GET /k", `If-None-Match: "4"`); w.Code != 304 || g.barrier == nil {
 		t.Fatalf("a member that has reached the tag: %d, quorum read: %v", w.Code, g.barrier == nil)
 	}
-	instant := &holder{recorder: newRecorder(), inPoller: true}
+	instant := &holder{ResponseRecorder: httptest.NewRecorder(), inPoller: true}
 	g.handler.ServeHTTP(instant, rawRequest("GET /k", `If-None-Match: "5"`))
 	if !instant.declined || g.barrier == nil {
 		t.Fatal("a handler that may not wait has not declined the request")
 	}
-	if w := g.raw("GET /k?wait=true", `If-None-Match: "5"`); w.Body.String() != "newer" {
+	if w := doRaw(g, "GET /k?wait=true", `If-None-Match: "5"`); w.Body.String() != "newer" {
 		t.Errorf("a lagging member: %d %s", w.Code, w.Body)
 	}
-	if w := g.raw("GET /k?wait=true", `If-None-Match: "99"`); w.Body.String() != "newer" {
+	if w := doRaw(g, "GET /k?wait=true", `If-None-Match: "99"`); w.Body.String() != "newer" {
 		t.Errorf("after a restore: %d %s", w.Code, w.Body)
 	}
-	g.barrier = func() { g.raw("PUT /k latest") }
-	if w := g.raw("GET /k", `If-Match: "7"`); w.Body.String() != "latest" {
+	g.barrier = func() { doRaw(g, "PUT /k latest") }
+	if w := doRaw(g, "GET /k", `If-Match: "7"`); w.Body.String() != "latest" {
 		t.Errorf("If-Match on a lagging member: %d %s", w.Code, w.Body)
 	}
 	g.fail = &Failure{Status: http.StatusServiceUnavailable}
-	for _, w := range []*recorder{g.raw("GET /k", `If-None-Match: "99"`), g.raw("HEAD /k?quorum=true")} {
+	for _, w := range []*httptest.ResponseRecorder{doRaw(g, "GET /k", `If-None-Match: "99"`), doRaw(g, "HEAD /k?quorum=true")} {
 		if w.Code != 503 {
 			t.Errorf("without a quorum: %d %s", w.Code, w.Body)
 		}
@@ -180,7 +181,7 @@ type cutOff struct {
 func (s cutOff) Led() context.Context { return s.led }
 
 // inOneBatch publishes commands together, so that nobody sees the states between them.
-func (g *rig) inOneBatch(commands ...store.Command) {
+func inOneBatch(g *rig, commands ...store.Command) {
 	for _, c := range commands {
 		g.store.Apply(1, 1, c)
 	}
@@ -206,17 +207,17 @@ func TestWhatEndsAWait(t *testing.T) {
 		"a deletion":        {"/d/k", keys("DELETE", "/d/k"), 404, false},
 		"its directory":     {"/d/k", keys("DELETE", "/d?recursive=true"), 404, false},
 		"its expiry":        {"/d/k", func(g *rig) { g.expire(t, testTime.Add(time.Hour)) }, 404, false},
-		"a file above":      {"/d/k", func(g *rig) { g.inOneBatch(remove("/1/d"), put("/1/d")) }, 404, false},
+		"a file above":      {"/d/k", func(g *rig) { inOneBatch(g, remove("/1/d"), put("/1/d")) }, 404, false},
 		"a refresh":         {"/d/k", keys("PUT", "/d/k?refresh=true&ttl=9"), 304, true},
 		"another key":       {"/d/k", keys("PUT", "/d/other?value=new"), 304, true},
 		"it appears":        {"/e/f/k", keys("PUT", "/e/f/k?value=new"), 200, false},
 		"a hidden key":      {"/_e/_k", keys("PUT", "/_e/_k?value=new"), 200, false},
 		"a key below":       {"/e", keys("PUT", "/e/k?value=new"), 403, false},
-		"it comes and goes": {"/e", func(g *rig) { g.inOneBatch(put("/1/e"), remove("/1/e")) }, 404, true},
+		"it comes and goes": {"/e", func(g *rig) { inOneBatch(g, put("/1/e"), remove("/1/e")) }, 404, true},
 		"it comes back": {"/e", func(g *rig) {
-			g.inOneBatch(put("/1/e"), remove("/1/e"))
+			inOneBatch(g, put("/1/e"), remove("/1/e"))
 			synctest.Wait()
-			g.raw("PUT /e new")
+			doRaw(g, "PUT /e new")
 		}, 200, false},
 		"below a file": {"/d/k/below", func(*rig) {}, 404, true},
 		"a snapshot without history": {"/e", func(g *rig) {
@@ -232,11 +233,12 @@ func TestWhatEndsAWait(t *testing.T) {
 			member := cutOff{lone: g.lone}
 			member.led, loseLeader = context.WithCancel(t.Context())
 			defer loseLeader()
-			g.handler = New(member, Options{Now: fixedTime})
-			g.raw("PUT /d/k?ttl=5 old")
+			watchers := budget.New(budget.Options{})
+			g.handler = New(member, Options{Now: fixedTime, Budget: watchers})
+			doRaw(g, "PUT /d/k?ttl=5 old")
 			tag := map[string]string{"/d/k": `"4"`}[c.key]
-			began, answered := time.Now(), make(chan *recorder)
-			go func() { answered <- g.raw("GET "+c.key+"?wait=true&waitTimeout=60", "If-None-Match: "+tag) }()
+			began, answered := time.Now(), make(chan *httptest.ResponseRecorder)
+			go func() { answered <- doRaw(g, "GET "+c.key+"?wait=true&waitTimeout=60", "If-None-Match: "+tag) }()
 			synctest.Wait()
 			c.happens(g)
 			synctest.Wait()
@@ -249,7 +251,7 @@ func TestWhatEndsAWait(t *testing.T) {
 				(w.Code == 304 && w.Header().Get("ETag") != tag) || w.Header().Get("Cache-Control") != "no-store" {
 				t.Errorf("%s: %d %v %s, timed out: %v", name, w.Code, w.Header(), w.Body, timedOut)
 			}
-			if left := g.handler.(*handler).Budget.Usage().Used.Watchers; left != 0 || g.store.Hub().Watchers() != 0 {
+			if left := watchers.Usage().Used.Watchers; left != 0 || g.store.Hub().Watchers() != 0 {
 				t.Errorf("%s: a watcher is left", name)
 			}
 		})
@@ -264,14 +266,14 @@ func TestAWaitWhoseClientLeavesGetsNoEmptyValue(t *testing.T) {
 			t.Errorf("the connection was not cut: %v", p)
 		}
 	}()
-	newRig(t, Options{}).handler.ServeHTTP(newRecorder(), rawRequest("GET /k?wait=true").WithContext(ctx))
+	newRig(t, Options{}).handler.ServeHTTP(httptest.NewRecorder(), rawRequest("GET /k?wait=true").WithContext(ctx))
 }
 
 func TestRawCountsAsKeys(t *testing.T) {
 	o := &witness{}
 	g := newRig(t, Options{Observer: o})
 	for _, request := range []string{"PUT /a 1", "GET /a", "GET /a?quorum=true", "GET /b", "GET /b?wait=true&waitTimeout=0"} {
-		g.raw(request)
+		doRaw(g, request)
 	}
 	if want := []string{"keys PUT 201", "keys GET 200", "keys QGET 200", "keys GET 404"}; !slices.Equal(o.told, want) {
 		t.Errorf("told of %q, want %q", o.told, want)
@@ -281,7 +283,7 @@ func TestRawCountsAsKeys(t *testing.T) {
 func TestAHeldRawWriteHasItsTag(t *testing.T) {
 	g := newRig(t, Options{})
 	g.crowded = true
-	if w := g.doHeld(t, "PUT", "/v2/raw/k", "1", false); w.Code != 201 || w.Header().Get("ETag") != `"4"` {
+	if w := doHeld(t, g, "PUT", "/v2/raw/k", "1", false); w.Code != 201 || w.Header().Get("ETag") != `"4"` {
 		t.Error(w.Code, w.Header())
 	}
 }

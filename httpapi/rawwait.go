@@ -16,7 +16,7 @@ import (
 )
 
 // errWaitStopped ends a wait on a member that has stopped its watches. Package proxy knows the text.
-var errWaitStopped = &Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: this member is stopping or quarantined"}
+var errWaitStopped = &failureError{Status: http.StatusServiceUnavailable, Cause: "etcdserver: this member is stopping or quarantined"}
 
 // someRawGet stands for the request of a wait, which is not kept. Nobody changes it.
 var someRawGet = &http.Request{Method: http.MethodGet, URL: &url.URL{Path: rawRoute}}
@@ -26,7 +26,7 @@ var someRawGet = &http.Request{Method: http.MethodGet, URL: &url.URL{Path: rawRo
 //
 // It takes less memory than a watchResponse with its permit. Only one goroutine at a time calls its methods.
 type keyWait struct {
-	*handler
+	*keysHandler
 	permit  permit // has the path
 	client  *traffic.Client
 	tag     uint64 // the modified index that the client knows; 0 if it waits for the key to exist
@@ -39,13 +39,13 @@ type keyWait struct {
 
 // waitForKey answers once the key differs from what the client knows, which is what v shows. If it
 // returns an error, nothing has been answered yet.
-func (h *handler) waitForKey(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, tag uint64, client *traffic.Client) error {
+func (h *keysHandler) waitForKey(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, tag uint64, client *traffic.Client) error {
 	if err := discardBody(w, r); err != nil {
 		return err
 	}
-	k := &keyWait{handler: h, permit: *permitFor(r, c, nil, v), client: client, tag: tag}
-	k.origin = int32(h.cors.find(r))
-	cost, err := h.Budget.OpenWatch(pathMemory(k.targets()) + k.permit.memory())
+	k := &keyWait{keysHandler: h, permit: *permitFor(r, c, nil, v), client: client, tag: tag}
+	k.origin = int32(h.CORS.find(r))
+	cost, err := h.gate.Budget.OpenWatch(pathMemory(k.targets()) + k.permit.memory())
 	if err != nil {
 		return overBudget(w, budget.ErrWatchers, causeTooManyWatchers)
 	}
@@ -96,7 +96,7 @@ func (k *keyWait) close() {
 		k.timer.Stop()
 	}
 	k.client.Watching(-1)
-	k.Budget.CloseWatch(int64(k.cost))
+	k.gate.Budget.CloseWatch(int64(k.cost))
 }
 
 // targets is recursive, because a key that is written below this one makes it a directory.
@@ -119,7 +119,7 @@ func (k *keyWait) answerIfDue(w http.ResponseWriter, wake func()) (done bool) {
 	case !k.expired.Load():
 		return false
 	}
-	k.cors.allow(w.Header(), int(k.origin), true)
+	k.CORS.allow(w.Header(), int(k.origin), true)
 	k.setDate(w)
 	if err == nil {
 		err = k.answer(w, changed)
@@ -198,7 +198,7 @@ func (k *keyWait) answer(w http.ResponseWriter, v *store.View) error {
 // checkRights decides again if the rules have changed during the wait. Unlike a watch, a wait can
 // still be refused with a status, so a password that is no longer remembered is checked.
 func (k *keyWait) checkRights(w http.ResponseWriter) error {
-	err := k.permit.renew(k.handler)
+	err := k.permit.renew(k.keysHandler)
 	if !errors.Is(err, auth.ErrUnverified) {
 		return err
 	}
@@ -206,5 +206,5 @@ func (k *keyWait) checkRights(w http.ResponseWriter) error {
 		parked.WillWait()
 	}
 	k.permit.who.NoWait = false
-	return k.permit.renew(k.handler)
+	return k.permit.renew(k.keysHandler)
 }

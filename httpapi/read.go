@@ -9,7 +9,7 @@ import (
 
 // read answers a GET or HEAD from a View: docs/dev/spec/keys.md, section 6. Headers and body come from the
 // same View, so a watch from X-Etcd-Index+1 on misses nothing.
-func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) error {
+func (h *keysHandler) read(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) error {
 	n, refused := p.lookup(v, c.Path)
 	v.CountGet(c.Recursive, refused == nil)
 	if refused != nil {
@@ -17,7 +17,7 @@ func (h *handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	}
 	tag, err := h.tagOf(r, c, a, v, n)
 	if err != nil {
-		h.recordRefusal(r, p.client, c, err)
+		h.gate.recordRefusal(r, p.client, c, err)
 		return err
 	}
 	h.setHeaders(w, v.Index, v)
@@ -71,18 +71,18 @@ func (p *progress) lookup(v *store.View, path string) (*store.Node, *store.Error
 func isLong(n *store.Node) bool { return memoryOf(n) > chunkSize }
 
 // beginLong returns the writer for a read of a large node of the member's own tree.
-func (h *handler) beginLong(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, user string) (_ http.ResponseWriter, end func(), err error) {
+func (h *keysHandler) beginLong(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, user string) (_ http.ResponseWriter, end func(), err error) {
 	n, _ := v.Lookup(c.Path)
-	w, release := h.pin(w, r, v, c.Path, memoryOf(n))
+	w, release := h.gate.pin(w, r, v, c.Path, memoryOf(n))
 	if !searches(c, a, n) {
 		return w, release, nil
 	}
-	leave, err := h.enter(r, access.Search, user)
+	leave, err := h.gate.enter(r, access.Search, user)
 	if err != nil {
 		release()
 		return nil, nil, err
 	}
-	return leavingWriter{w, leave}, func() {
+	return LeaveOnWrite(w, leave), func() {
 		leave()
 		release()
 	}, nil
@@ -149,4 +149,21 @@ func (e *encoder) children(n *store.Node, recursive bool) {
 	if separator == "," {
 		e.raw("]")
 	}
+}
+
+// searches reports whether a read walks much of the tree without sending it. Other reads go at the
+// pace of their clients, and end at the first write after those have left.
+func searches(c *store.Command, a *additions, n *store.Node) bool {
+	if a != nil && a.findValue != "" && memoryOf(n) > restAfterBytes {
+		return true
+	}
+	silent := c.Method == http.MethodHead || a != nil && a.search.asked()
+	return silent && (n.Len() > restAfter || c.Recursive && n.Below().Nodes > restAfter)
+}
+
+// memoryOf is about how many bytes a node keeps in memory, with all that is below it.
+func memoryOf(n *store.Node) int64 {
+	const perNode = 64
+	below := n.Below()
+	return int64(len(n.Value())) + below.Bytes + below.Nodes*perNode
 }

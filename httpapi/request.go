@@ -4,10 +4,13 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"pando/store"
 )
+
+const causePrevTag = `"prevTag" is compared only in a transaction: send the operation to ` + txnRoute
 
 // The causes of refused parameters (docs/dev/spec/keys.md, section 11). Two of them carry no quotes.
 const (
@@ -112,9 +115,9 @@ func (v *validator) checkValue(f *form, c *store.Command) {
 	}
 }
 
-// checkDepth refuses what would make a node, or a watched path, deeper than maxDepth. Reads need no such limit.
+// checkDepth refuses what would make a node, or a watched path, deeper than store.MaxElements. Reads need no such limit.
 func (v *validator) checkDepth(key string, c *store.Command) {
-	max := maxDepth
+	max := store.MaxElements
 	switch c.Method {
 	case http.MethodPost:
 		max-- // the child that is made
@@ -168,3 +171,8 @@ func (v *validator) fail(code int, cause string) {
 }
 
 func invalidValue(p param) string { return `invalid value for "` + paramNames[p] + `"` }
+
+// tooDeep says whether a key has more elements than may be stored.
+func tooDeep(key string, max int) bool {
+	return len(key) >= 2*max && strings.Count(key, "/") > max
+}

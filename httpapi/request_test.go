@@ -10,10 +10,12 @@ import (
 	"pando/store"
 )
 
+var parseTime = time.Date(2026, 11, 24, 12, 0, 0, 500_000_000, time.UTC)
+
 var yes, no = true, false
 
 func TestParse(t *testing.T) {
-	in := func(d time.Duration) int64 { return testTime.Add(d).UnixNano() }
+	in := func(d time.Duration) int64 { return parseTime.Add(d).UnixNano() }
 	for _, c := range []struct {
 		why, method, query, form string
 		want                     store.Command
@@ -38,7 +40,7 @@ func TestParse(t *testing.T) {
 		{"a stream", "GET", "wait=1&stream=t&quorum=0", "", store.Command{Wait: true, Stream: true}},
 	} {
 		c.want.Method, c.want.Path = c.method, "/1/k"
-		got, err := parse(c.method, "/k", c.query, &form{pairs: c.form}, testTime)
+		got, err := parse(c.method, "/k", c.query, &form{pairs: c.form}, parseTime)
 		if err != nil {
 			t.Errorf("%s: %v", c.why, err)
 			continue
@@ -78,7 +80,7 @@ func TestParseRefuses(t *testing.T) {
 		{"PUT", "ttl=18446744073709551615", 202, `invalid value for "ttl"`},
 		{"PUT", "ttl=7500000000", 202, `invalid value for "ttl"`},
 	} {
-		_, err := parse(c.method, "/k", c.query, &form{}, testTime)
+		_, err := parse(c.method, "/k", c.query, &form{}, parseTime)
 		if err == nil || err.Code != c.code || err.Cause != c.cause || err.Index != 0 {
 			t.Errorf("%s ?%s: %v, want %d (%s)", c.method, c.query, err, c.code, c.cause)
 		}
@@ -95,7 +97,7 @@ func TestParseLimitsDepth(t *testing.T) {
 		{"DELETE", "", 4001, true}, {"GET", "", 4001, false}, {"HEAD", "", 100_000, false}, {"GET", "wait=true", 4001, true},
 		{"GET", "wait=true", 4000, false},
 	} {
-		_, err := parse(c.method, strings.Repeat("/a", c.depth), c.query, &form{}, testTime)
+		_, err := parse(c.method, strings.Repeat("/a", c.depth), c.query, &form{}, parseTime)
 		if refused := err != nil; refused != c.refused || refused && (err.Code != 209 || err.Cause != "key is too deep") {
 			t.Errorf("%s ?%s of %d elements: %v", c.method, c.query, c.depth, err)
 		}
@@ -103,11 +105,11 @@ func TestParseLimitsDepth(t *testing.T) {
 }
 
 func TestParseLimitsParameters(t *testing.T) {
-	_, err := parse("PUT", "/k", "", &form{pairs: strings.Repeat("a&", 1_000_000)}, testTime)
+	_, err := parse("PUT", "/k", "", &form{pairs: strings.Repeat("a&", 1_000_000)}, parseTime)
 	if err == nil || err.Code != 210 || err.Cause != errTooManyParameters.Error() {
 		t.Error(err)
 	}
-	if _, err := parse("PUT", "/k", strings.Repeat("a&", maxParameters-1), &form{}, testTime); err != nil {
+	if _, err := parse("PUT", "/k", strings.Repeat("a&", maxParameters-1), &form{}, parseTime); err != nil {
 		t.Error(err)
 	}
 }
@@ -119,7 +121,7 @@ func FuzzParse(f *testing.F) {
 	f.Add("POST", "/q", "%zz&;", "&&=&dir=1")
 	f.Fuzz(func(t *testing.T, method, key, query, pairs string) {
 		sent := &form{pairs: pairs}
-		c, err := parse(method, key, query, sent, testTime)
+		c, err := parse(method, key, query, sent, parseTime)
 		fromForm, formErr := url.ParseQuery(pairs)
 		fromQuery, queryErr := url.ParseQuery(query)
 		refused := err != nil && err.Code == store.CodeInvalidForm
@@ -150,4 +152,14 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%+v does not survive the log: %v", c, unmarshalErr)
 		}
 	})
+}
+
+func BenchmarkParse(b *testing.B) {
+	f := &form{pairs: "value=" + strings.Repeat("v", 100) + "&ttl=30&prevIndex=123"}
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := parse("PUT", "/some/key", "", f, parseTime); err != nil {
+			b.Fatal(err)
+		}
+	}
 }

@@ -2,7 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
-	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -91,36 +91,6 @@ func TestOptionsIsAnsweredAnywhere(t *testing.T) {
 	}
 }
 
-func TestCORS(t *testing.T) {
-	for _, c := range []struct {
-		list         []string
-		origin, want string
-	}{
-		{nil, "http://a", ""},
-		{[]string{"*"}, "", "*"},
-		{[]string{"http://a", " * "}, "http://a", "*"},
-		{[]string{"http://a", " http://b "}, "http://b", "http://b"},
-		{[]string{"http://a"}, "http://A", ""},
-		{[]string{"http://a", ""}, "", ""},
-	} {
-		g := newRig(t, Options{CORS: c.list})
-		for _, target := range []string{"/v2/keys", "/v2/keys/none", "/nonsense", "/v2//keys", "/v2/members", "/v2/keys?ttl=x"} {
-			r, _ := http.NewRequest("GET", target, nil)
-			if c.origin != "" {
-				r.Header.Set("Origin", c.origin)
-			}
-			w := newRecorder()
-			g.handler.ServeHTTP(w, r)
-			h := w.Header()
-			methods, headers := h.Get("Access-Control-Allow-Methods"), h.Get("Access-Control-Allow-Headers")
-			if given := c.want != ""; h.Get("Access-Control-Allow-Origin") != c.want ||
-				given != (methods == "POST, GET, OPTIONS, PUT, DELETE") || given != (headers == "accept, content-type, authorization") {
-				t.Errorf("%q, Origin %q, %s: %v", c.list, c.origin, target, h)
-			}
-		}
-	}
-}
-
 func TestPeerPort(t *testing.T) {
 	g := newRig(t, Options{})
 	g.handler = NewPeer(g.lone, time.Now)
@@ -156,7 +126,7 @@ func TestPeerPort(t *testing.T) {
 
 func TestAPanicIsNotTheEndOfTheServer(t *testing.T) {
 	g := newRig(t, Options{})
-	g.handler.(*handler).Now = func() time.Time { panic("a bug") }
+	KeysOf(g.handler).Now = func() time.Time { panic("a bug") }
 	addr := g.listen(t)
 	broken := dial(t, addr)
 	broken.send("GET /v2/keys HTTP/1.1\r\nHost: h\r\n\r\n")
@@ -165,5 +135,28 @@ func TestAPanicIsNotTheEndOfTheServer(t *testing.T) {
 	}
 	if resp := dial(t, addr).get("/version"); resp.StatusCode != 200 {
 		t.Error(resp.Status)
+	}
+}
+
+func TestObserver(t *testing.T) {
+	o := &witness{}
+	g := newRig(t, Options{Observer: o})
+	g.do("PUT", "/v2/keys/a", "value=1")
+	g.do("GET", "/v2/keys/a", "")
+	g.do("HEAD", "/v2/keys/a", "")
+	g.do("GET", "/v2/keys/a?quorum=true", "")
+	g.do("GET", "/v2/keys/none", "")
+	g.do("GET", "/v2/keys/a?sorted=x", "")
+	g.do("DELETE", "/v2/keys/a?prevValue=2", "")
+	g.do("GET", "/v2/keys/a?wait=true&waitIndex=4", "")
+	g.do("GET", "/version", "")
+	g.do("POST", "/health", "")
+	g.do("BREW", "/v2/members", "")
+	want := []string{
+		"keys PUT 201", "keys GET 200", "keys HEAD 200", "keys QGET 200", "keys GET 404", "keys GET 400", "keys DELETE 412",
+		"version GET 200", "health POST 405", "members PATCH 405",
+	}
+	if !slices.Equal(o.told, want) {
+		t.Errorf("told of %q, want %q", o.told, want)
 	}
 }

@@ -25,12 +25,6 @@ const (
 	selfPrefix = keysPrefix + "/_self"
 )
 
-// Self lets each machine read what is mapped to its address, at /v2/self, without a name or a password.
-type Self struct {
-	// TrustedProxies may say in X-Forwarded-For whom they speak for.
-	TrustedProxies []netip.Prefix
-}
-
 // self is a client as the mapping sees it.
 type self struct {
 	ip    netip.Addr
@@ -40,16 +34,16 @@ type self struct {
 }
 
 // serveSelf answers as the keys API does for the keys that are mapped to the client's address. Keys begin with the NAME there.
-func (h *handler) serveSelf(w http.ResponseWriter, r *http.Request) {
-	p := progress{started: h.Now(), client: h.count(r, "")}
+func (h *keysHandler) serveSelf(w http.ResponseWriter, r *http.Request) {
+	p := progress{started: h.Now(), client: h.gate.count(r, "")}
 	if err := h.answerSelf(w, r, &p); err != nil {
-		h.recordRefusal(r, p.client, nil, err)
+		h.gate.recordRefusal(r, p.client, nil, err)
 		h.fail(w, r, err)
 	}
 	p.client.Transferred(requestBytes(r) + int(p.sent))
 }
 
-func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress) error {
+func (h *keysHandler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress) error {
 	asked := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, selfRoute), "/")
 	c, refused := parse(r.Method, asked, r.URL.RawQuery, &form{}, p.started)
 	if refused != nil {
@@ -68,7 +62,7 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 		}
 	}
 	v := h.server.View()
-	who := whoIs(v, h.Self.clientOf(r))
+	who := whoIs(v, originOf(r, h.TrustedProxies))
 	name, below, _ := strings.Cut(strings.TrimPrefix(asked, "/"), "/")
 	if _, mapped := who.names[name]; name != "" && !mapped {
 		return store.NewError(store.CodeKeyNotFound, keysPrefix+"/"+name, v.Index)
@@ -76,7 +70,7 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 	who.asked = name
 	asText := prefersText(r)
 	// An address is no login, so it gives no right to shared keys that v3 protects.
-	if now := h.Guard.At(v); name == "" {
+	if now := h.gate.Guard.At(v); name == "" {
 		maps.DeleteFunc(who.names, func(_, key string) bool { return now.HidesFromV2(key, true) })
 	} else if now.HidesFromV2(path.Join(who.names[name], below), c.Recursive || asText) {
 		return auth.ErrDenied
@@ -93,7 +87,7 @@ func (h *handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress
 		c.Since = min(who.from, v.Index+1)
 		return h.watch(w, r, &c, a, nil, p.client)
 	case asText:
-		pinned, release := h.pin(w, r, v, "/", memoryOf(v.Root()))
+		pinned, release := h.gate.pin(w, r, v, "/", memoryOf(v.Root()))
 		defer release()
 		return h.tellSelf(pinned, v, who, name, below)
 	}
@@ -118,14 +112,14 @@ func prefersText(r *http.Request) (text bool) {
 	return text
 }
 
-// clientOf is the address that a request is from. A proxy that is trusted speaks for others: the last address in its list that is no
+// originOf is the address that a request is from. A proxy that is trusted speaks for others: the last address in its list that is no
 // such proxy counts.
-func (s *Self) clientOf(r *http.Request) netip.Addr {
+func originOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	ip, _ := netip.ParseAddr(clientOf(r)) // the zero address has nothing
 	ip = ip.Unmap()
 	forwarded := strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")
 	for _, text := range slices.Backward(forwarded) {
-		if !s.trusts(ip) {
+		if !slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(ip) }) {
 			break
 		}
 		before, err := netip.ParseAddr(strings.TrimSpace(text))
@@ -135,10 +129,6 @@ func (s *Self) clientOf(r *http.Request) netip.Addr {
 		ip = before.Unmap()
 	}
 	return ip
-}
-
-func (s *Self) trusts(ip netip.Addr) bool {
-	return slices.ContainsFunc(s.TrustedProxies, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
 // whoIs reads the mapping for an address. For each NAME the address itself comes before networks, and a small network before a large one.
@@ -248,7 +238,7 @@ func (s *self) root(v *store.View) (*store.Node, standIns) {
 }
 
 // tellSelf answers with a line for each key, KEY<TAB>VALUE, for shell scripts.
-func (h *handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, name, below string) error {
+func (h *keysHandler) tellSelf(w http.ResponseWriter, v *store.View, who *self, name, below string) error {
 	names, nodes := who.sorted(v)
 	if name != "" {
 		i := slices.Index(names, name)

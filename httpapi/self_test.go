@@ -25,13 +25,13 @@ func mapped(t *testing.T) *rig {
 	return g
 }
 
-func ask(g *rig, from, target string, headers ...string) *recorder {
+func ask(g *rig, from, target string, headers ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest("GET", target, nil)
 	r.RemoteAddr = from + ":1234"
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Add(headers[i], headers[i+1])
 	}
-	w := newRecorder()
+	w := httptest.NewRecorder()
 	g.handler.ServeHTTP(w, r)
 	return w
 }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -18,8 +19,6 @@ import (
 	"pando/internal/history/traffic"
 	"pando/internal/host/memory"
 	"pando/internal/member/clock"
-	"pando/internal/member/outcome"
-	"pando/slowlog"
 	"pando/store"
 )
 
@@ -59,21 +58,6 @@ type Server interface {
 	// if all are Pando, and empty but not nil while the rules are still to change.
 	NotPando() []string
 }
-
-// Failure is an answer that the store had no part in, v2 error 300: a timeout, a refusal. The etcd index of the answer is 0
-// (docs/dev/spec/keys.md, section 11).
-type Failure struct {
-	// Status is that of the answer: 500 if the outcome is not known, 503 if nothing was proposed.
-	Status int
-	// Cause is shown to the client.
-	Cause string
-}
-
-// Error is the cause.
-func (f *Failure) Error() string { return f.Cause }
-
-// ErrStopped says that the server is going down: the connection is cut without an answer.
-var ErrStopped = outcome.ErrStopped
 
 // Options configure the client port.
 type Options struct {
@@ -141,6 +125,20 @@ type Options struct {
 
 // New returns the handler of the client port.
 func New(s Server, o Options) http.Handler {
+	o.setDefaults(s)
+	g := &Gate{Server: s, Guard: o.Guard, Budget: o.Budget, Logger: o.Logger, Clients: o.Clients, Audit: o.Audit}
+	origins := newCORS(o.CORS)
+	keys := newKeysHandler(s, g, keysOptions{
+		Bodies:    &allowance{limit: min(bodyBudget, memory.OfProcess().Bodies())},
+		BodyBytes: o.Limits.BodyBytes, KeyBytes: o.Limits.HeaderBytes,
+		CORS: origins, TrustedProxies: cmp.Or(o.Self, &Self{}).TrustedProxies,
+		Past: o.Past, Now: o.Now, Clock: o.Clock, Observer: o.Observer, Slow: o.Slow, Tracer: o.Tracer,
+	})
+	s.View().CountAuthLookup() // as the reference's API does when it begins
+	return &handler{keys: keys, router: routes(s, o, g, keys), cors: origins, budget: o.Budget, log: o.Logger}
+}
+
+func (o *Options) setDefaults(s Server) {
 	if o.Logger == nil {
 		o.Logger = zap.NewNop()
 	}
@@ -166,16 +164,4 @@ func New(s Server, o Options) http.Handler {
 	if o.Budget == nil {
 		o.Budget = budget.New(budget.Options{Watchers: o.Limits.Watchers, Logger: o.Logger})
 	}
-	h := &handler{
-		Options:      o,
-		server:       s,
-		slow:         slowlog.New(o.Slow, o.Logger),
-		cors:         newCORS(o.CORS),
-		clusterID:    []string{hexID(s.ClusterID())},
-		bodies:       allowance{limit: min(bodyBudget, memory.OfProcess().Bodies())},
-		keysAnswered: o.Observer.Route("keys"),
-	}
-	s.View().CountAuthLookup() // as the reference's API does when it begins
-	h.router = h.routes()
-	return h
 }

@@ -1,21 +1,14 @@
 package httpapi
 
 import (
-	"bufio"
 	"context"
-	"io"
-	"net"
-	"net/http"
-	"net/http/httptest"
-	"strings"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
 
-	"go.uber.org/zap"
-
-	"pando/auth"
 	"pando/eventhistory"
+	"pando/internal/member/txn"
 	"pando/store"
 )
 
@@ -115,111 +108,41 @@ func (s *lone) Watch(targets []eventhistory.Target, stream bool, waitIndex uint6
 	return s.store.Watch(targets, stream, waitIndex, wake)
 }
 
-// rig is a handler over a lone member.
-type rig struct {
-	*lone
-	handler http.Handler
+func (s *lone) AddMember(_ context.Context, urls []string) (store.Member, error) {
+	s.changes = append(s.changes, fmt.Sprint("add ", urls))
+	return store.Member{ID: 0xbeef, PeerURLs: urls}, s.refusal
 }
 
-func newRig(t testing.TB, o Options) *rig {
-	if o.Now == nil {
-		o.Now = fixedTime
+func (s *lone) UpdateMember(_ context.Context, id uint64, urls []string) error {
+	s.changes = append(s.changes, fmt.Sprintf("update %x %v", id, urls))
+	return s.refusal
+}
+
+func (s *lone) RemoveMember(_ context.Context, id uint64) error {
+	s.changes = append(s.changes, fmt.Sprintf("remove %x", id))
+	return s.refusal
+}
+
+// batch applies commands, and publishes them together.
+func (s *lone) batch(commands ...store.Command) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range commands {
+		s.index++
+		s.store.Apply(s.index, 1, c)
 	}
-	s := newLone(t, store.Options{Now: o.Now})
-	if o.Auth == nil {
-		o.Auth = auth.NewService(s, zap.NewNop())
-		o.Auth.Cheapen()
-	}
-	return &rig{s, New(s, o)}
+	s.store.Publish(s.index, 1)
+	s.store.Notify()
 }
 
-// do sends one request without a socket. A form goes into the body.
-func (g *rig) do(method, target, form string) *recorder {
-	r := httptest.NewRequest(method, target, strings.NewReader(form))
-	if form != "" {
-		r.Header.Set("Content-Type", formType)
-	}
-	w := newRecorder()
-	g.handler.ServeHTTP(w, r)
-	return w
+// transacting is a lone member with transactions, which pass through their encoding.
+type transacting struct{ *lone }
+
+func (transacting) MaxTxnOps() int { return 8 }
+
+func (s transacting) Transact(_ context.Context, ops txn.Ops) (txn.Result, error) {
+	_, ops, err := txn.Unmarshal(ops.Marshal(1))
+	s.index++
+	defer s.store.Publish(s.index, 1)
+	return ops.Apply(s.store), err
 }
-
-// listen serves the handler on a socket for as long as the test runs.
-func (g *rig) listen(t testing.TB) (addr string) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return serveOn(t, l, NewHTTPServer(g.handler, nil, DefaultLimits()))
-}
-
-func serveOn(t testing.TB, l net.Listener, s *http.Server) (addr string) {
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = s.Serve(l)
-	}()
-	t.Cleanup(func() {
-		s.Close()
-		<-ended
-	})
-	return l.Addr().String()
-}
-
-// client is one connection.
-type client struct {
-	net.Conn
-	t testing.TB
-	r *bufio.Reader
-}
-
-func dial(t testing.TB, addr string) *client {
-	c, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	return newClient(t, patient{c.(*net.TCPConn)})
-}
-
-// patient is a connection on which something has to move within a minute, however long all of it takes.
-type patient struct{ *net.TCPConn }
-
-func (p patient) Read(b []byte) (int, error) {
-	_ = p.SetReadDeadline(time.Now().Add(time.Minute)) // a closed one says so below
-	return p.TCPConn.Read(b)
-}
-
-func (p patient) Write(b []byte) (int, error) {
-	_ = p.SetWriteDeadline(time.Now().Add(time.Minute))
-	return p.TCPConn.Write(b)
-}
-
-func newClient(t testing.TB, c net.Conn) *client { return &client{c, t, bufio.NewReader(c)} }
-
-func (c *client) send(s string) {
-	c.t.Helper()
-	if _, err := io.WriteString(c, s); err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-// get sends a request without a body and reads the head of the answer.
-func (c *client) get(target string) *http.Response {
-	c.t.Helper()
-	c.send("GET " + target + " HTTP/1.1\r\nHost: h\r\n\r\n")
-	return c.answer(http.MethodGet)
-}
-
-func (c *client) answer(method string) *http.Response {
-	c.t.Helper()
-	resp, err := http.ReadResponse(c.r, &http.Request{Method: method})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return resp
-}
-
-type recorder = httptest.ResponseRecorder
-
-func newRecorder() *recorder { return httptest.NewRecorder() }

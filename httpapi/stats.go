@@ -9,18 +9,18 @@ import (
 	"pando/store"
 )
 
-// Statistics is what /v2/stats tells of (docs/dev/spec/cluster.md, section 4). Its methods may be called from any
-// goroutine.
-type Statistics interface {
-	// Started is when this member started, LeaderSince when it learned who leads.
-	Started() time.Time
-	LeaderSince() time.Time
-	// Appends are the appends that this member has sent and received.
-	Appends() (sent, received peerstats.Traffic)
-	// Follower is what is known of another member.
-	Follower(id uint64) peerstats.Follower
-	// Operations are the store's counters.
-	Operations() store.Stats
+// Stats serves the routes below /v2/stats (docs/dev/spec/cluster.md, section 4).
+type Stats struct {
+	Server member
+	// Statistics is httpapi.Statistics.
+	Statistics interface {
+		Started() time.Time
+		LeaderSince() time.Time
+		Appends() (sent, received peerstats.Traffic)
+		Follower(id uint64) peerstats.Follower
+		Operations() store.Stats
+	}
+	Directories func() any
 }
 
 // selfStats is the document of /v2/stats/self. The rates are left out while they are zero.
@@ -42,11 +42,11 @@ type selfStats struct {
 	SendBandwidth float64 `json:"sendBandwidthRate,omitempty"`
 }
 
-// serveSelfStats says what this member does, as it sees it.
-func (h *handler) serveSelfStats(w http.ResponseWriter, r *http.Request) {
-	id, leader := h.server.MemberID(), h.server.Leader()
-	self, _ := h.server.View().Member(id)
-	s := selfStats{Name: self.Name, ID: hexID(id), State: "StateFollower", StartTime: h.Statistics.Started().Format(time.RFC3339Nano)}
+// ServeSelf says what this member does, as it sees it.
+func (st *Stats) ServeSelf(w http.ResponseWriter, r *http.Request) {
+	id, leader := st.Server.MemberID(), st.Server.Leader()
+	self, _ := st.Server.View().Member(id)
+	s := selfStats{Name: self.Name, ID: hexID(id), State: "StateFollower", StartTime: st.Statistics.Started().Format(time.RFC3339Nano)}
 	if leader == id {
 		s.State = "StateLeader"
 	}
@@ -54,11 +54,11 @@ func (h *handler) serveSelfStats(w http.ResponseWriter, r *http.Request) {
 	uptime := time.Duration(0)
 	if leader != 0 {
 		s.LeaderInfo.Leader = hexID(leader)
-		since = h.Statistics.LeaderSince()
+		since = st.Statistics.LeaderSince()
 		uptime = time.Since(since)
 	}
 	s.LeaderInfo.Uptime, s.LeaderInfo.StartTime = uptime.String(), since.Format(time.RFC3339Nano)
-	sent, received := h.Statistics.Appends()
+	sent, received := st.Statistics.Appends()
 	s.RecvCount, s.RecvRate, s.RecvBandwidth = received.Count, received.Rate.Packages, received.Rate.Bytes
 	s.SendCount, s.SendRate, s.SendBandwidth = sent.Count, sent.Rate.Packages, sent.Rate.Bytes
 	writeStats(w, s)
@@ -79,20 +79,20 @@ type followerStats struct {
 	} `json:"counts"`
 }
 
-// serveLeaderStats says how the leader reaches the others. Only it knows.
-func (h *handler) serveLeaderStats(w http.ResponseWriter, r *http.Request) {
-	id := h.server.MemberID()
-	if h.server.Leader() != id {
+// ServeLeader says how the leader reaches the others. Only it knows.
+func (st *Stats) ServeLeader(w http.ResponseWriter, r *http.Request) {
+	id := st.Server.MemberID()
+	if st.Server.Leader() != id {
 		writeMessage(w, http.StatusForbidden, "not current leader")
 		return
 	}
 	followers := map[string]followerStats{}
-	for _, m := range h.server.View().Members() {
+	for _, m := range st.Server.View().Members() {
 		if m.ID == id {
 			continue
 		}
 		var f followerStats
-		known := h.Statistics.Follower(m.ID)
+		known := st.Statistics.Follower(m.ID)
 		f.Latency.Current, f.Latency.Average, f.Latency.StandardDeviation = known.Current, known.Average, known.StandardDeviation
 		f.Latency.Minimum, f.Latency.Maximum = known.Minimum, known.Maximum
 		f.Counts.Fail, f.Counts.Success = known.Fail, known.Success
@@ -104,9 +104,14 @@ func (h *handler) serveLeaderStats(w http.ResponseWriter, r *http.Request) {
 	}{hexID(id), followers})
 }
 
-// serveStoreStats shows the store's counters.
-func (h *handler) serveStoreStats(w http.ResponseWriter, r *http.Request) {
-	writeStats(w, h.Statistics.Operations())
+// ServeStore shows the store's counters.
+func (st *Stats) ServeStore(w http.ResponseWriter, r *http.Request) {
+	writeStats(w, st.Statistics.Operations())
+}
+
+// ServeDirectories shows how often each top-level directory was asked for.
+func (st *Stats) ServeDirectories(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, map[string]any{"directories": st.Directories()})
 }
 
 // writeStats sends a document without a newline.

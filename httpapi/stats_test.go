@@ -5,26 +5,10 @@ import (
 	"net/http"
 	"regexp"
 	"testing"
-	"time"
 
 	"pando/peerstats"
 	"pando/store"
 )
-
-// known are statistics that do not change.
-type known struct {
-	store          *store.Store
-	sent, received peerstats.Traffic
-	follower       peerstats.Follower
-}
-
-func (k *known) Started() time.Time     { return testTime }
-func (k *known) LeaderSince() time.Time { return testTime }
-func (k *known) Appends() (peerstats.Traffic, peerstats.Traffic) {
-	return k.sent, k.received
-}
-func (k *known) Follower(uint64) peerstats.Follower { return k.follower }
-func (k *known) Operations() store.Stats            { return k.store.Stats() }
 
 func newStatsRig(t *testing.T, k *known) *rig {
 	g := newRig(t, Options{Statistics: k})

@@ -15,13 +15,13 @@ func (c *claim) forTag() *claim {
 }
 
 // tagOf returns the tag of a node that is read, if that is a directory and the client asks for it.
-func (h *handler) tagOf(r *http.Request, c *store.Command, a *additions, v *store.View, n *store.Node) (string, error) {
+func (h *keysHandler) tagOf(r *http.Request, c *store.Command, a *additions, v *store.View, n *store.Node) (string, error) {
 	if a == nil || !a.tag || a.self != nil || !n.Dir() {
 		return "", nil
 	}
-	if now := h.Guard.At(v); now.Any() && !c.Recursive {
+	if now := h.gate.Guard.At(v); now.Any() && !c.Recursive {
 		asked := claimOf(credentialsOf(r), r, c, a)
-		if err := asked.forTag().check(detachedContext(r), h.Guard, v, now); err != nil {
+		if err := asked.forTag().check(detachedContext(r), h.gate.Guard, v, now); err != nil {
 			return "", err
 		}
 	}

@@ -9,13 +9,13 @@ import (
 )
 
 // agreedNow is the time by which TTLs are shown.
-func (h *handler) agreedNow() time.Time {
+func (h *keysHandler) agreedNow() time.Time {
 	now, _ := h.Clock.At(h.Now())
 	return now
 }
 
 // setDate keeps a wrong clock out of the Date header, with which clients compare expirations.
-func (h *handler) setDate(w http.ResponseWriter) {
+func (h *keysHandler) setDate(w http.ResponseWriter) {
 	if h.Clock.Differs() {
 		w.Header().Set("Date", h.agreedNow().UTC().Format(http.TimeFormat))
 	}
@@ -33,7 +33,7 @@ func (s ttlStart) outdates(c *store.Command) bool {
 }
 
 // restamp waits for the agreed time, and lets the TTLs of outdated commands begin at it.
-func (h *handler) restamp(w http.ResponseWriter, r *http.Request, s ttlStart, commands ...*store.Command) error {
+func (h *keysHandler) restamp(w http.ResponseWriter, r *http.Request, s ttlStart, commands ...*store.Command) error {
 	began := time.Now()
 	now, err := h.Clock.Await(detachedContext(r))
 	if err != nil {

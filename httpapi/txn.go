@@ -14,7 +14,6 @@ import (
 )
 
 const (
-	txnRoute = "/v2/txn"
 	// opMemory is what an operation and its answer take besides their texts, in bytes.
 	opMemory = 768
 	// elementMemory is what a directory on its way takes, which an answer may keep.
@@ -24,7 +23,7 @@ const (
 // transaction is one request of txnRoute.
 type transaction struct {
 	txnBody
-	h *handler
+	h *keysHandler
 	w http.ResponseWriter
 	r *http.Request
 
@@ -35,19 +34,19 @@ type transaction struct {
 	replaced int64 // View.Replaced from before the transaction
 }
 
-func (h *handler) serveTxn(w http.ResponseWriter, r *http.Request) {
+// serveTxn serves /v2/txn. The Server has to be a txn.Transactor.
+func (h *keysHandler) serveTxn(w http.ResponseWriter, r *http.Request) {
 	t := &transaction{h: h, w: w, r: r, progress: progress{started: h.Now()}}
-	f := form{body: body{budget: &h.bodies, shared: h.Budget}}
+	f := newForm(h.Bodies, h.gate.Budget)
 	defer f.release()
 	err := t.parse(&f)
 	if err == nil {
 		err = t.execute()
 	} else {
-		t.client = h.count(r, "")
+		t.client = h.gate.count(r, "")
 	}
-	w, release := h.pinBody(w, r, f.reserved) // the response needs the operations
+	w, release := h.gate.pinBody(w, r, f.release()) // the response needs the operations
 	defer release()
-	f.release()
 	if err == nil {
 		t.answer(w)
 	} else {
@@ -61,7 +60,7 @@ func (h *handler) serveTxn(w http.ResponseWriter, r *http.Request) {
 // lack of it after it has been written.
 func (t *transaction) parse(f *form) error {
 	h := t.h
-	text, err := f.readDecoded(t.w, t.r, h.Limits.BodyBytes)
+	text, err := f.readDecoded(t.w, t.r, h.BodyBytes)
 	if err != nil {
 		return err
 	}
@@ -75,7 +74,7 @@ func (t *transaction) parse(f *form) error {
 	if t.txnBody, err = parseTxn(text, h.server.(txn.Transactor).MaxTxnOps(), t.ttl.at); err != nil {
 		return err
 	}
-	elements, err := t.checkKeys(h.Limits.HeaderBytes)
+	elements, err := t.checkKeys(h.KeyBytes)
 	if err != nil {
 		return err
 	}
@@ -88,7 +87,7 @@ func (t *transaction) parse(f *form) error {
 // execute checks the rights, and carries out the operations. It sends no response.
 func (t *transaction) execute() error {
 	h := t.h
-	if err := h.awaitState(t.w, t.r); err != nil {
+	if err := h.gate.awaitState(t.w, t.r); err != nil {
 		return err
 	}
 	v, err := t.authorize()
@@ -112,7 +111,7 @@ func (t *transaction) execute() error {
 	if t.ops.ReadOnly() {
 		t.result, err = t.readOnly(detachedContext(t.r))
 	} else {
-		ctx, done := h.writeContext(t.w, t.r)
+		ctx, done := h.gate.writeContext(t.w, t.r)
 		timed := &timingContext{Context: traffic.WithClient(ctx, t.client)}
 		t.result, err = h.server.(txn.Transactor).Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
 			_, err := t.authorize()
@@ -125,7 +124,7 @@ func (t *transaction) execute() error {
 	case err != nil:
 		return err
 	case t.result.Err != nil:
-		return &opError{t.result.Err, t.result.Failed}
+		return &opError{Err: t.result.Err, op: t.result.Failed}
 	}
 	return nil
 }
@@ -154,24 +153,24 @@ func (t *transaction) asRequest(i int) *http.Request {
 // authorize returns the View by which all operations are allowed. The first call counts the request.
 func (t *transaction) authorize() (*store.View, error) {
 	var user string
-	v, err := t.h.authorize(access.WithV2, func(v *store.View, now access.State) (err error) {
+	v, err := t.h.gate.authorize(access.WithV2, func(v *store.View, now access.State) (err error) {
 		if user, t.untagged = "", nil; now.Any() {
 			user, err = t.checkRights(v, now)
 		}
 		return err
 	})
 	if t.client == nil {
-		t.client = t.h.count(t.r, user)
+		t.client = t.h.gate.count(t.r, user)
 	}
 	if refused, ok := errors.AsType[*opError](err); ok {
-		t.h.recordRefusal(t.asRequest(refused.op), t.client, &t.ops[refused.op].Command, err)
+		t.h.gate.recordRefusal(t.asRequest(refused.op), t.client, &t.ops[refused.op].Command, err)
 	}
 	return v, err
 }
 
 // checkRights returns the user whose password was right, if one was checked.
 func (t *transaction) checkRights(v *store.View, now access.State) (user string, err error) {
-	ctx, guard, who := detachedContext(t.r), t.h.Guard, credentialsOf(t.r)
+	ctx, guard, who := detachedContext(t.r), t.h.gate.Guard, credentialsOf(t.r)
 	t.untagged = make([]bool, len(t.ops))
 	for i := range t.ops {
 		op := &t.ops[i]
@@ -184,7 +183,7 @@ func (t *transaction) checkRights(v *store.View, now access.State) (user string,
 			}
 		}
 		if err != nil {
-			return "", &opError{err, i}
+			return "", &opError{Err: err, op: i}
 		}
 		if now.V2 || now.ClassOfPath(clientKey(op.Path), asked.subtree) == access.Shared {
 			user = who.User
@@ -206,7 +205,7 @@ func (t *transaction) answer(w http.ResponseWriter) {
 	}
 	h.setHeaders(w, result.Index, v)
 	if size > chunkSize {
-		pinned, release := h.pinSince(w, size, t.replaced)
+		pinned, release := h.gate.pinSince(w, size, t.replaced)
 		defer release()
 		w = pinned
 	}

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
@@ -17,30 +16,12 @@ import (
 
 	"pgregory.net/rapid"
 
-	"pando/internal/member/txn"
 	"pando/store"
 	"pando/test/harness/seeds/property"
 )
 
-// transacting is a lone member with transactions, which pass through their encoding.
-type transacting struct{ *lone }
-
-func (transacting) MaxTxnOps() int { return 8 }
-
-func (s transacting) Transact(_ context.Context, ops txn.Ops) (txn.Result, error) {
-	_, ops, err := txn.Unmarshal(ops.Marshal(1))
-	s.index++
-	defer s.store.Publish(s.index, 1)
-	return ops.Apply(s.store), err
-}
-
-func newTxnRig(t testing.TB) *rig {
-	s := newLone(t, store.Options{Now: fixedTime})
-	return &rig{s, New(transacting{s}, Options{Now: fixedTime})}
-}
-
-// state is all that a store has: tree, index, counters, events and the next expiration.
-func (g *rig) state() string {
+// stateOf returns all that a store has: tree, index, counters, events and the next expiration.
+func stateOf(g *rig) string {
 	var b strings.Builder
 	_, err := g.store.Image().WriteTo(&b)
 	next, _ := g.store.NextExpiration()
@@ -52,10 +33,16 @@ var failedGets = regexp.MustCompile(`"getsFail":\d+`)
 
 type testOp map[string]string
 
+var writeFields = map[string][]string{
+	"PUT":    {"value", "dir", "ttl", "refresh", "prevValue", "prevIndex", "prevExist"},
+	"POST":   {"value", "dir", "ttl"},
+	"DELETE": {"dir", "recursive", "prevValue", "prevIndex"},
+}
+
 var genOp = rapid.Custom(func(t *rapid.T) testOp {
 	one := func(among ...string) string { return rapid.SampledFrom(among).Draw(t, "") }
 	op := testOp{"method": one("PUT", "PUT", "DELETE", "PUT", "POST"), "key": one("/a/x", "/a", "/b", "/a/y", "/a/_h/z", "/b/x", "/")}
-	for _, name := range opFields[op["method"]] {
+	for _, name := range writeFields[op["method"]] {
 		text := map[string]string{
 			"value": one("1", "2", ""), "ttl": one("", "5", "9"), "recursive": one("true", ""), "dir": one("", "", "", "true"),
 		}[name]
@@ -64,7 +51,7 @@ var genOp = rapid.Custom(func(t *rapid.T) testOp {
 		}
 	}
 	switch extra := one("", "", "", "", "prevValue", "prevIndex", "prevExist", "refresh"); {
-	case !slices.Contains(opFields[op["method"]], extra):
+	case !slices.Contains(writeFields[op["method"]], extra):
 	case extra == "refresh":
 		op[extra], op["value"], op["ttl"] = "true", "", "7"
 	case extra == "prevExist":
@@ -75,7 +62,7 @@ var genOp = rapid.Custom(func(t *rapid.T) testOp {
 	return op
 })
 
-func (g *rig) alone(op testOp) *recorder {
+func doAlone(g *rig, op testOp) *httptest.ResponseRecorder {
 	query := url.Values{}
 	for name, text := range op {
 		query.Set(name, text)
@@ -92,35 +79,35 @@ func TestTxnIsItsRequests(outer *testing.T) {
 		for _, ops := range rapid.SliceOfN(rapid.SliceOfN(genOp, 1, 5), 4, 12).Draw(t, "transactions") {
 			body, _ := json.Marshal(map[string]any{"ops": ops})
 			got := g.do("POST", txnRoute, string(body))
-			status, want := twin.oneByOne(ops)
+			status, want := oneByOne(twin, ops)
 			if status == 200 {
 				kept = append(kept, ops...)
 			} else {
 				twin = newTxnRig(outer)
-				twin.oneByOne(kept)
+				oneByOne(twin, kept)
 			}
 			if got.Code != status || got.Body.String() != want+"\n" || got.Header().Get("X-Etcd-Index") != decimal(twin.View().Index) {
 				t.Fatalf("%s\n got %d %s%v\nwant %d %s", body, got.Code, got.Body, got.Header(), status, want)
 			}
-			if g.state() != twin.state() {
-				t.Fatalf("after %s\n got %s\nwant %s", body, g.state(), twin.state())
+			if stateOf(g) != stateOf(twin) {
+				t.Fatalf("after %s\n got %s\nwant %s", body, stateOf(g), stateOf(twin))
 			}
 		}
 		for _, seconds := range []time.Duration{5, 7, 9} {
 			g.expire(outer, testTime.Add(seconds*time.Second))
-			if twin.expire(outer, testTime.Add(seconds*time.Second)); g.state() != twin.state() {
-				t.Fatalf("after %d s\n got %s\nwant %s", seconds, g.state(), twin.state())
+			if twin.expire(outer, testTime.Add(seconds*time.Second)); stateOf(g) != stateOf(twin) {
+				t.Fatalf("after %d s\n got %s\nwant %s", seconds, stateOf(g), stateOf(twin))
 			}
 		}
 	})
 }
 
 // oneByOne returns the answer that a transaction of the operations has to get.
-func (g *rig) oneByOne(ops []testOp) (status int, body string) {
+func oneByOne(g *rig, ops []testOp) (status int, body string) {
 	var answers []string
 	before := g.View().Index
 	for i, op := range ops {
-		w := g.alone(op)
+		w := doAlone(g, op)
 		if failure, _, failed := strings.Cut(w.Body.String(), `"index":`); failed {
 			return w.Code, fmt.Sprintf(`%s"index":%d,"op":%d}`, failure, before, i)
 		}
@@ -179,8 +166,8 @@ var txnCases = []struct {
 	{`[{"method":"PUT","key":"a","prevValue":""}]`, 400, `:201,`},
 	{`[{"method":"PUT","key":"a","ttl":-1}]`, 400, `:202,`},
 	{`[{"method":"PUT","key":"a","refresh":true}]`, 400, `:212,`},
-	{`[{"method":"PUT","key":"` + strings.Repeat("/a", maxDepth+1) + `"}]`, 400, causeTooDeep},
-	{`[` + strings.Repeat(`{"method":"PUT","key":"`+strings.Repeat("/a", maxDepth)+`"},`, 5) + `{"method":"GET","key":"a"}]`, 400, `too deep for one`},
+	{`[{"method":"PUT","key":"` + strings.Repeat("/a", store.MaxElements+1) + `"}]`, 400, `key is too deep`},
+	{`[` + strings.Repeat(`{"method":"PUT","key":"`+strings.Repeat("/a", store.MaxElements)+`"},`, 5) + `{"method":"GET","key":"a"}]`, 400, `too deep for one`},
 	{`[{"method":"GET","key":"d","recursive":true}]`, 400, `:209,`},
 	{`[{"method":"GET","key":"d","prevTag":""}]`, 400, `:209,`},
 	{`[{"method":"DELETE","key":"d/k","prevExist":false}]`, 400, `:209,`},
@@ -241,7 +228,7 @@ func TestTagsTellStatesApart(outer *testing.T) {
 	property.Check(outer, func(t *rapid.T) {
 		g, states, tags := newTxnRig(outer), map[string]string{}, map[string]string{}
 		for _, op := range rapid.SliceOfN(genOp, 20, 60).Draw(t, "ops") {
-			g.alone(op)
+			doAlone(g, op)
 			tag := g.do("GET", keysRoute+"/a?tag=true", "").Header().Get("ETag")
 			state := g.do("GET", keysRoute+"/a?recursive=true&hidden=true", "").Body.String()
 			if state = ttlOfDirectory.ReplaceAllString(state, `"dir":true`); tag == "" {
@@ -268,8 +255,8 @@ func TestTagsTellStatesApart(outer *testing.T) {
 func TestIfNoneMatchOfADirectory(t *testing.T) {
 	g := newTxnRig(t)
 	g.do("PUT", keysRoute+"/d/k", "value=v")
-	get := func(query string) *recorder {
-		w, r := newRecorder(), httptest.NewRequest("GET", keysRoute+"/d?"+query, nil)
+	get := func(query string) *httptest.ResponseRecorder {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", keysRoute+"/d?"+query, nil)
 		r.Header.Set("If-None-Match", `"`+tagOfD+`"`)
 		g.handler.ServeHTTP(w, r)
 		return w
@@ -285,14 +272,5 @@ func TestIfNoneMatchOfADirectory(t *testing.T) {
 		if w := get(query); w.Code != 200 || strings.Count(w.Body.String(), `"tag":`+w.Header().Get("ETag")) != 1 {
 			t.Error(w.Code, w.Header(), w.Body)
 		}
-	}
-}
-
-func TestTxnBeyondTheBudgetWritesNothing(t *testing.T) {
-	g := newTxnRig(t)
-	g.handler.(*handler).bodies.limit = chunkSize
-	w := g.do("POST", txnRoute, wholeTxn(`[{"method":"PUT","key":"a","value":"`+strings.Repeat("x", 2*chunkSize)+`"}]`))
-	if w.Code != 503 || g.View().Index != 3 {
-		t.Error(w.Code, g.View().Index)
 	}
 }

@@ -25,12 +25,14 @@ import (
 
 // opError is the error of one operation of a transaction.
 type opError struct {
-	error
-	op int
+	Err error
+	op  int // the position in the transaction, from 0
 }
 
+func (e *opError) Error() string { return e.Err.Error() }
+
 // Unwrap returns the error that the operation would get as a request.
-func (e *opError) Unwrap() error { return e.error }
+func (e *opError) Unwrap() error { return e.Err }
 
 // opFields are what each method takes, besides "method" and "key".
 var opFields = map[string][]string{
@@ -53,10 +55,6 @@ type txnBody struct {
 	slashes []bool
 }
 
-func invalidField(format string, args ...any) error {
-	return store.NewError(store.CodeInvalidField, fmt.Sprintf(format, args...), 0)
-}
-
 // parseTxn reads up to most operations. All TTLs count from now.
 func parseTxn(text string, most int, now time.Time) (b txnBody, err error) {
 	text = strings.TrimPrefix(text, "\uFEFF")
@@ -64,8 +62,8 @@ func parseTxn(text string, most int, now time.Time) (b txnBody, err error) {
 	if err := checkJSON(data); err != nil {
 		return b, err
 	}
-	in := strictJSON.BorrowIterator(data)
-	defer strictJSON.ReturnIterator(in)
+	in := jsoniter.ConfigDefault.BorrowIterator(data)
+	defer jsoniter.ConfigDefault.ReturnIterator(in)
 	const want = `the body has to be {"ops":[...]} with at least one operation`
 	seen := false
 	in.ReadMapCB(func(in *jsoniter.Iterator, name string) bool {
@@ -99,7 +97,7 @@ func (b *txnBody) checkKeys(longest int) (elements int, _ error) {
 		if len(key) > longest {
 			return 0, &opError{invalidField("key is too long: no URL could name it"), i}
 		}
-		if elements += strings.Count(key, "/"); elements > 4*maxDepth+32*len(b.ops) {
+		if elements += strings.Count(key, "/"); elements > 4*store.MaxElements+32*len(b.ops) {
 			return 0, invalidField("the keys are too deep for one transaction")
 		}
 	}

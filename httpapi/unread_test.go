@@ -43,8 +43,8 @@ func leaveUnread(t *testing.T, connections int, check func(t *testing.T, unread 
 			synctest.Test(t, func(t *testing.T) {
 				t.Cleanup(func() { pass(time.Second) }) // for the handlers to notice the closed connections
 				s := newLone(t, store.Options{HistorySize: 1})
-				g := &rig{s, New(transacting{s}, Options{Budget: budget.New(budget.Options{Process: 64 * largeBody})})}
-				g.handler.(*handler).bodies.limit = 2 * largeBody
+				g := &rig{lone: s, handler: New(transacting{lone: s}, Options{Budget: budget.New(budget.Options{Process: 64 * largeBody})})}
+				KeysOf(g.handler).Bodies.limit = 2 * largeBody
 				g.do("PUT", "/v2/keys/k", "value=old")
 				dial, before := g.listenInMemory(t), heap()
 				var unread []*http.Response

@@ -22,18 +22,6 @@ func deleteKey(key string) store.Command {
 	return store.Command{Method: store.MethodDelete, Path: keysPrefix + key, Recursive: true}
 }
 
-// batch applies commands, and publishes them together.
-func (s *lone) batch(commands ...store.Command) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, c := range commands {
-		s.index++
-		s.store.Apply(s.index, 1, c)
-	}
-	s.store.Publish(s.index, 1)
-	s.store.Notify()
-}
-
 // wayToWait is a request at index 5. The key /d/k has index 4, and /d is mapped to the client as m.
 type wayToWait struct {
 	target, header string
@@ -91,7 +79,7 @@ func (way wayToWait) try(t *testing.T, m *moments.Moment, parks bool) {
 	if name, value, ok := strings.Cut(way.header, ": "); ok {
 		r.Header.Set(name, value)
 	}
-	w, ended := interruptedWriter{newRecorder(), m}, make(chan struct{}, 1)
+	w, ended := interruptedWriter{httptest.NewRecorder(), m}, make(chan struct{}, 1)
 	go func() { // synctest waits for it
 		w.serve(h, r, parks)
 		ended <- struct{}{}
@@ -111,9 +99,9 @@ func (way wayToWait) try(t *testing.T, m *moments.Moment, parks bool) {
 	if way.change.Method == store.MethodPut {
 		told = strings.Contains(w.Body.String(), way.change.Val)
 	}
-	covered := way.fromNow && w.recorder.Header().Get("X-Etcd-Index") == decimal(s.View().Index)
+	covered := way.fromNow && w.ResponseRecorder.Header().Get("X-Etcd-Index") == decimal(s.View().Index)
 	if !told && !covered {
-		t.Errorf("the client is still waiting, after %v %s", w.recorder.Header(), w.Body)
+		t.Errorf("the client is still waiting, after %v %s", w.ResponseRecorder.Header(), w.Body)
 	}
 }
 
@@ -142,13 +130,13 @@ func (s interrupted) Led() context.Context {
 
 // interruptedWriter is the same for a response.
 type interruptedWriter struct {
-	*recorder
+	*httptest.ResponseRecorder
 	*moments.Moment
 }
 
 func (w interruptedWriter) Write(b []byte) (int, error) {
 	w.Call()
-	return w.recorder.Write(b)
+	return w.ResponseRecorder.Write(b)
 }
 
 func (w interruptedWriter) Flush() { w.Call() }

@@ -14,6 +14,9 @@ import (
 	"pando/store"
 )
 
+// causeTooManyWatchers is the cause of the error for a watch beyond the budget.
+const causeTooManyWatchers = "etcdserver: too many watchers"
+
 // parkerOf returns the ability.ParkingWriter that w is or wraps, or nil. A watch has to use it: nothing else
 // tells it there that its client has left.
 func parkerOf(w http.ResponseWriter) ability.ParkingWriter {
@@ -45,7 +48,7 @@ func newWaker() (wake func(), woken <-chan struct{}) {
 // watch answers with the next event, or with one after the other: docs/dev/spec/keys.md, section 15. The
 // headers go out at once: they tell the client that no event from now on is missed. A watch without a
 // permit is one of /v2/self.
-func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, allowed *permit, client *traffic.Client) error {
+func (h *keysHandler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, allowed *permit, client *traffic.Client) error {
 	if err := discardBody(w, r); err != nil {
 		return err
 	}
@@ -57,11 +60,11 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	if len(targets) == 0 {
 		targets = []eventhistory.Target{{Path: c.Path, Recursive: c.Recursive}}
 	}
-	cost, err := h.Budget.OpenWatch(pathMemory(targets) + allowed.memory())
+	cost, err := h.gate.Budget.OpenWatch(pathMemory(targets) + allowed.memory())
 	if err != nil {
 		return overBudget(w, budget.ErrWatchers, causeTooManyWatchers)
 	}
-	response := &watchResponse{handler: h, cost: cost, path: c.Path, stream: c.Stream, permit: allowed, client: client}
+	response := &watchResponse{keysHandler: h, cost: cost, path: c.Path, stream: c.Stream, permit: allowed, client: client}
 	parking := parkerOf(w)
 	var wake func()
 	var woken <-chan struct{}
@@ -82,7 +85,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	}
 	if err != nil {
 		response.marks.stop()
-		response.Budget.CloseWatch(response.cost)
+		h.gate.Budget.CloseWatch(response.cost)
 		return err
 	}
 	client.Watching(1)
@@ -103,9 +106,9 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 
 // closedHistory refuses a watch that begins where the history has the protected keys of a share
 // that has ended. To the client that history is cleared, so it reads again.
-func (h *handler) closedHistory(targets []eventhistory.Target, waitIndex uint64) error {
+func (h *keysHandler) closedHistory(targets []eventhistory.Target, waitIndex uint64) error {
 	v := h.server.View()
-	now := h.Guard.At(v)
+	now := h.gate.Guard.At(v)
 	for _, t := range targets {
 		if closed := now.ClosedInV2(clientKey(t.Path), t.Recursive); waitIndex != 0 && waitIndex <= closed {
 			why := eventhistory.ClearedError{Oldest: closed + 1, Asked: waitIndex}
@@ -118,7 +121,7 @@ func (h *handler) closedHistory(targets []eventhistory.Target, waitIndex uint64)
 // watchResponse is the response to a watch. Nothing else of the request is kept while it waits:
 // with HTTP/2, a few bytes of a compressed head can take a megabyte here.
 type watchResponse struct {
-	*handler
+	*keysHandler
 	cost    int64 // in the budget
 	watcher *eventhistory.Watcher
 	next    *eventhistory.Event // has been polled, and waits for the next turn
@@ -136,16 +139,16 @@ func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
 	case e == nil:
 		return false
 	case wr.permit == nil:
-		return wr.Guard.Now().HidesFromV2(clientKey(e.Node.Key), false)
+		return wr.gate.Guard.Now().HidesFromV2(clientKey(e.Node.Key), false)
 	}
-	return wr.permit.renew(wr.handler) != nil
+	return wr.permit.renew(wr.keysHandler) != nil
 }
 
 func (wr *watchResponse) close() {
 	wr.client.Watching(-1)
 	wr.watcher.Close()
 	wr.marks.stop()
-	wr.Budget.CloseWatch(wr.cost)
+	wr.gate.Budget.CloseWatch(wr.cost)
 }
 
 // pointMemory is how many bytes package eventhistory takes for each element of a watched path that
@@ -209,7 +212,7 @@ func (wr *watchResponse) waitAndWrite(w http.ResponseWriter, r *http.Request, wo
 	flush := http.NewResponseController(w).Flush
 	clear(r.Header)
 	if wr.stream && framing.Chunked(r) {
-		whole := framing.NewWriter(w, wr.Budget.Account(r.Context()))
+		whole := framing.NewWriter(w, wr.gate.Budget.Account(r.Context()))
 		defer whole.Close()
 		w = whole
 	}
@@ -230,7 +233,7 @@ func (wr *watchResponse) send(w http.ResponseWriter, e *eventhistory.Event) erro
 	if wr.stream {
 		chunker, _ = w.(ability.ChunkingWriter)
 	}
-	w, release := wr.pinValues(w, e.Size())
+	w, release := wr.gate.pinValues(w, e.Size())
 	defer release()
 	if wr.marks != nil {
 		return wr.marks.send(w, chunker, e)

@@ -9,7 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"pando/internal/guard/budget"
+	"pando/store"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 // A watch may last for ever, so it has to be noticed that its client has gone, whatever the client sent along.
@@ -47,14 +50,6 @@ func TestAWatcherThatHasGoneIsNoticed(t *testing.T) {
 	}
 }
 
-func TestALongBodyOfAWatchIsRefused(t *testing.T) {
-	c := dial(t, newRig(t, Options{}).listen(t))
-	go func() {
-		_, _ = c.Write([]byte("GET /v2/keys/k?wait=true HTTP/1.1\r\nHost: h\r\nContent-Length: 1073741824\r\n\r\n" + strings.Repeat("x", 2*maxDiscard)))
-	}()
-	checkRefused(t, c.answer("GET"), 400, 210, "http: POST too large")
-}
-
 // Long events are not encoded once for all: six bytes for each one of a value would stay as long as the history.
 func TestLongEventsAreKeptAsTheyAre(t *testing.T) {
 	need.Long(t)
@@ -77,5 +72,50 @@ func TestLongEventsAreKeptAsTheyAre(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 4*events*size {
 		t.Errorf("%d MB more for %d MB of values", grown/1e6, events*size/1_000_000)
+	}
+}
+
+// TestWatchesTakeWhatTheirPathsNeed: a path of eight kilobytes can take three hundred of them in the tree of watched paths.
+func TestWatchesTakeWhatTheirPathsNeed(t *testing.T) {
+	watchers := budget.New(budget.Options{Watchers: 1000})
+	g := newRig(t, Options{Budget: watchers})
+	addr := g.listen(t)
+	for _, path := range []string{strings.Repeat("/a", store.MaxElements-1), "/" + strings.Repeat("a", 400_000)} {
+		var open []*client
+		for n := range 20 {
+			c := dial(t, addr)
+			resp := c.get(fmt.Sprintf("/v2/keys/%d%s?wait=true", n, path))
+			if resp.StatusCode != 200 {
+				checkRefused(t, resp, 503, 300, causeTooManyWatchers)
+				break
+			}
+			open = append(open, c)
+		}
+		if n := len(open); n < 2 || n > 8 {
+			t.Errorf("%d watches of paths of %d bytes were accepted", n, len(path))
+		}
+		for range 10 {
+			c := dial(t, addr)
+			if resp := c.get("/v2/keys/plain/path?wait=true"); resp.StatusCode != 200 {
+				t.Error("a plain watch beside them:", resp.Status)
+			}
+			open = append(open, c)
+		}
+		if used := watchers.Usage().Used.Watchers; used < 300 {
+			t.Errorf("they count for %d", used)
+		}
+		for _, c := range open {
+			c.Close()
+		}
+		server.Await(t, "all of it is given back", time.Minute, func() error {
+			if used := watchers.Usage().Used.Watchers; used != 0 {
+				return fmt.Errorf("%d", used)
+			}
+			return nil
+		})
+	}
+	addr = newRig(t, Options{Budget: budget.New(budget.Options{Watchers: 1})}).listen(t)
+	if resp := dial(t, addr).get("/v2/keys" + strings.Repeat("/a", store.MaxElements) + "?wait=true"); resp.StatusCode != 200 {
+		t.Error("where there is room for one watch, that may be any:", resp.Status)
 	}
 }

@@ -158,7 +158,7 @@ func TestASlowReaderOfAStreamLosesNothingUntilTheWindowPasses(t *testing.T) {
 	t.Parallel()
 	const kept, size = 50, 1_000_000 // 50 MB: more than sockets hold
 	s := newLone(t, store.Options{Now: fixedTime, HistorySize: kept})
-	g := &rig{s, New(s, Options{Now: fixedTime})}
+	g := &rig{lone: s, handler: New(s, Options{Now: fixedTime})}
 	c := dial(t, g.listen(t))
 	resp := c.get("/v2/keys/k?wait=true&stream=true")
 	value := strings.Repeat("z", size)
@@ -193,7 +193,7 @@ func TestASlowReaderOfAStreamLosesNothingUntilTheWindowPasses(t *testing.T) {
 
 // turnRecorder is a parked response whose turns the test gives.
 type turnRecorder struct {
-	*recorder
+	*httptest.ResponseRecorder
 	write func(http.ResponseWriter) bool
 	end   func()
 	room  int // the longest message that does not end the turn
@@ -213,7 +213,7 @@ func (w *turnRecorder) ParkUnanswered(write func(http.ResponseWriter) bool, end 
 func TestALongMessageWaitsForItsTurn(t *testing.T) {
 	value := strings.Repeat("v", 1000)
 	for _, target := range []string{"/v2/keys/k?wait=true", "/v2/keys/k?wait=true&stream=true", "/v2/raw/k?wait=true"} {
-		g, w := newRig(t, Options{}), &turnRecorder{recorder: newRecorder(), room: len(value) / 2}
+		g, w := newRig(t, Options{}), &turnRecorder{ResponseRecorder: httptest.NewRecorder(), room: len(value) / 2}
 		g.handler.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
 		w.write(w)
 		g.do("PUT", "/v2/keys/k", "value="+value)

@@ -16,12 +16,12 @@ import (
 const maxHeld = 4 << 10
 
 // write sends a command through the log and answers with its event.
-func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command, f *form, p *progress) error {
+func (h *keysHandler) write(w http.ResponseWriter, r *http.Request, c *store.Command, f *form, p *progress) error {
 	held, ok := w.(ability.HoldingWriter)
-	if ok && (!held.MayWait() || (h.server.Crowded() && held.OnlyWrites() && r.ContentLength <= maxHeld && !h.cutOff())) {
+	if ok && (!held.MayWait() || (h.server.Crowded() && held.OnlyWrites() && r.ContentLength <= maxHeld && !h.gate.cutOff())) {
 		return h.writeLater(held, r, c, p)
 	}
-	ctx, done := h.writeContext(w, r)
+	ctx, done := h.gate.writeContext(w, r)
 	t := &timingContext{Context: ctx} // Do fills in where the time went
 	result, err := h.server.Do(t, *c)
 	done()
@@ -40,17 +40,17 @@ func (h *handler) write(w http.ResponseWriter, r *http.Request, c *store.Command
 }
 
 // writeAgain carries out a write that a change of the rules has overtaken, if the new ones allow it.
-func (h *handler) writeAgain(r *http.Request, c store.Command) (store.Result, error) {
+func (h *keysHandler) writeAgain(r *http.Request, c store.Command) (store.Result, error) {
 	return h.server.Do(&access.Admission{Context: detachedContext(r), At: c.AsOf, Decide: func() error {
 		_, _, err := h.authorizeKey(nil, r, &c, nil, true)
 		client, _ := c.Caller.(*traffic.Client)
-		h.recordRefusal(r, client, &c, err)
+		h.gate.recordRefusal(r, client, &c, err)
 		return err
 	}}, c)
 }
 
 // answerWrite answers with the event of a command. If it returns an error, nothing has been answered yet.
-func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *progress) error {
+func (h *keysHandler) answerWrite(w http.ResponseWriter, result *store.Result, p *progress) error {
 	if result.Err != nil && p.conditional {
 		return asFailedCondition(result.Err)
 	}
@@ -61,7 +61,7 @@ func (h *handler) answerWrite(w http.ResponseWriter, result *store.Result, p *pr
 		result.Event = rawResult(w.Header(), result.Event, p)
 	}
 	h.setHeaders(w, result.Event.Index(), h.server.View())
-	w, release := h.pinValues(w, result.Event.Size())
+	w, release := h.gate.pinValues(w, result.Event.Size())
 	defer release()
 	enc := newEncoder(w)
 	defer enc.free()

@@ -1,0 +1,18 @@
+package httpapi
+
+import (
+	"net/http"
+
+	"github.com/go-chi/chi/v5"
+)
+
+var (
+	GuardConnections = guardConnections
+	IsUnclean        = isUnclean
+)
+
+// KeysOf returns the keys API of a handler that New has returned.
+func KeysOf(h http.Handler) *keysHandler { return h.(*handler).keys }
+
+// RouterOf returns the router of a handler that New has returned.
+func RouterOf(h http.Handler) chi.Routes { return h.(*handler).router.(chi.Routes) }
