@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -10,8 +10,10 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
+	"pando/httpapi"
 	"pando/internal/guard/access"
 	"pando/store"
+	"pando/test/harness/apitest"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 )
@@ -26,9 +28,9 @@ func (*usersV3) Exists(string) bool                  { return true }
 func (*usersV3) HasPassword(_, password string) bool { return password == "v3" }
 
 // unchanging carries out no command, so that each request meets the same state.
-type unchanging struct{ Server }
+type unchanging struct{ httpapi.Server }
 
-var errUnchanging = &Failure{Status: http.StatusTeapot}
+var errUnchanging = &httpapi.Failure{Status: http.StatusTeapot}
 
 func (unchanging) Do(context.Context, store.Command) (store.Result, error) {
 	return store.Result{}, errUnchanging
@@ -50,18 +52,18 @@ func mayRequest(p access.Passwords, login, request string) bool {
 }
 
 // withAllRoutes returns a server with those passwords and every optional route.
-func withAllRoutes(t *testing.T, p access.Passwords) *rig {
-	g := newAuthRig(t)
+func withAllRoutes(t *testing.T, p access.Passwords) *apitest.Rig {
+	g := apitest.NewAuthRig(t)
 	if !p.V2 {
-		g.as("root:rpw", "DELETE", "/v2/auth/enable", "")
+		g.As("root:rpw", "DELETE", "/v2/auth/enable", "")
 	}
-	s := unchanging{g.lone}
-	g.handler = New(s, Options{
+	s := unchanging{g.Member}
+	g.Handler = httpapi.New(s, httpapi.Options{
 		Guard:      access.New(access.Options{Member: s, V2: g.Users, V3: &usersV3{p.V3}}),
-		Statistics: &known{store: g.store}, Directories: func() any { return nil }, Self: &Self{}, Pprof: true,
+		Statistics: &apitest.Statistics{Store: g.Store}, Directories: func() any { return nil }, Self: &httpapi.Self{}, Pprof: true,
 		Metrics: http.NotFoundHandler(), Page: http.NotFoundHandler(),
 		SetLogLevel: func(string) bool { return true },
-		Backup:      func() (Backup, error) { return nil, errUnchanging },
+		Backup:      func() (httpapi.Backup, error) { return nil, errUnchanging },
 		OpenV3:      func(context.Context) error { return errUnchanging },
 	})
 	return g
@@ -86,14 +88,14 @@ func TestEveryRouteHasItsGuard(t *testing.T) {
 	need.NoRaceDetector(t)
 	for _, p := range []access.Passwords{{}, {V2: true}, {V3: true}, {V2: true, V3: true}} {
 		g := withAllRoutes(t, p)
-		for _, route := range RouterOf(g.handler).Routes() {
+		for _, route := range httpapi.RouterOf(g.Handler).Routes() {
 			if row := access.RouteOf(route.Pattern); row.Read.Cost == 0 || row.Change.Cost == 0 {
 				t.Errorf("%s has no cost", route.Pattern)
 			}
 			for _, path := range pathsOf(t, route) {
 				for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE"} {
 					for _, login := range []string{"", "u:upw", "u:v3", "root:rpw", "root:v3"} {
-						status := g.as(login, method, path, "").Code
+						status := g.As(login, method, path, "").Code
 						if status != 405 && (status == 401) == mayRequest(p, login, method+" "+path) {
 							t.Errorf("%+v, %q: %s %s: %d", p, login, method, path, status)
 						}
@@ -106,7 +108,7 @@ func TestEveryRouteHasItsGuard(t *testing.T) {
 
 // lagging learns of v3's passwords at its first barrier.
 type lagging struct {
-	Server
+	httpapi.Server
 	users usersV3
 }
 
@@ -116,10 +118,10 @@ func (l *lagging) ReadBarrier(context.Context) error {
 }
 
 func TestANewMemberCatchesUpBeforeAChange(t *testing.T) {
-	g := newRig(t, Options{})
-	late := &lagging{Server: g.lone}
-	g.handler = New(late, Options{Guard: access.New(access.Options{Member: late, V3: &late.users})})
-	if w := g.as("", "DELETE", "/v2/members/1", ""); w.Code != 401 {
+	g := apitest.NewRig(t, httpapi.Options{})
+	late := &lagging{Server: g.Member}
+	g.Handler = httpapi.New(late, httpapi.Options{Guard: access.New(access.Options{Member: late, V3: &late.users})})
+	if w := g.As("", "DELETE", "/v2/members/1", ""); w.Code != 401 {
 		t.Error(w.Code, w.Body)
 	}
 }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -8,7 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"pando/httpapi"
+	"pando/httpapi/internal/parse"
 	"pando/store"
+	"pando/test/harness/apitest"
 )
 
 // silent is a ResponseWriter that costs nothing, to see what the handler costs.
@@ -18,13 +21,13 @@ func (s *silent) Header() http.Header         { return s.header }
 func (s *silent) Write(p []byte) (int, error) { return len(p), nil }
 func (s *silent) WriteHeader(int)             {}
 
-func benchmark(b *testing.B, g *rig, method, target, form string) {
+func benchmark(b *testing.B, g *apitest.Rig, method, target, form string) {
 	r, err := http.NewRequest(method, target, nil)
 	if err != nil {
 		b.Fatal(err)
 	}
 	if form != "" {
-		r.Header.Set("Content-Type", formType)
+		r.Header.Set("Content-Type", parse.FormType)
 		r.ContentLength = int64(len(form))
 	}
 	body := &whole{}
@@ -33,7 +36,7 @@ func benchmark(b *testing.B, g *rig, method, target, form string) {
 	b.ReportAllocs()
 	for b.Loop() {
 		body.rest = form
-		g.handler.ServeHTTP(w, r)
+		g.Handler.ServeHTTP(w, r)
 	}
 }
 
@@ -51,16 +54,16 @@ func (w *whole) Whole() (all string) {
 // sizes are those between which a GET and a PUT must not get dearer.
 var sizes = []int{1000, 1_000_000}
 
-func fillTree(g *rig, keys int) {
+func fillTree(g *apitest.Rig, keys int) {
 	for i := range keys {
-		g.store.Apply(1, 1, store.Command{Method: store.MethodPut, Path: fmt.Sprintf("/1/d%d/%d", i/1000, i), Val: strings.Repeat("v", 100)})
+		g.Store.Apply(1, 1, store.Command{Method: store.MethodPut, Path: fmt.Sprintf("/1/d%d/%d", i/1000, i), Val: strings.Repeat("v", 100)})
 	}
-	g.store.Publish(1, 1)
+	g.Store.Publish(1, 1)
 }
 
 func BenchmarkGet(b *testing.B) {
 	for _, keys := range sizes {
-		g := newRig(b, Options{})
+		g := apitest.NewRig(b, httpapi.Options{})
 		fillTree(g, keys)
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) { benchmark(b, g, "GET", "/v2/keys/d0/500", "") })
 	}
@@ -76,14 +79,14 @@ func (l *lean) FieldBuffer() []byte    { return l.fields[:0] }
 func (l *lean) SetFields(lines []byte) { l.fields = lines }
 
 func BenchmarkGetOnEachRoute(b *testing.B) {
-	g := newRig(b, Options{})
+	g := apitest.NewRig(b, httpapi.Options{})
 	fillTree(g, sizes[0])
 	for _, route := range []string{"keys", "raw"} {
 		b.Run(route, func(b *testing.B) {
 			r, w := httptest.NewRequest("GET", "/v2/"+route+"/d0/500", nil), &lean{}
 			b.ReportAllocs()
 			for b.Loop() {
-				g.handler.ServeHTTP(w, r)
+				g.Handler.ServeHTTP(w, r)
 			}
 		})
 	}
@@ -91,7 +94,7 @@ func BenchmarkGetOnEachRoute(b *testing.B) {
 
 func BenchmarkPut(b *testing.B) {
 	for _, keys := range sizes {
-		g := newRig(b, Options{})
+		g := apitest.NewRig(b, httpapi.Options{})
 		fillTree(g, keys)
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) {
 			benchmark(b, g, "PUT", "/v2/keys/d0/500", "value="+strings.Repeat("v", 100))
@@ -100,26 +103,26 @@ func BenchmarkPut(b *testing.B) {
 }
 
 func BenchmarkPutWithTTL(b *testing.B) {
-	benchmark(b, newRig(b, Options{}), "PUT", "/v2/keys/lock", "value=holder&ttl=30")
+	benchmark(b, apitest.NewRig(b, httpapi.Options{}), "PUT", "/v2/keys/lock", "value=holder&ttl=30")
 }
 
 func BenchmarkList(b *testing.B) {
-	g := newRig(b, Options{})
+	g := apitest.NewRig(b, httpapi.Options{})
 	for i := range 10_000 {
-		g.do("PUT", fmt.Sprintf("/v2/keys/d/%d", i), "value=some+value")
+		g.Request("PUT", fmt.Sprintf("/v2/keys/d/%d", i), "value=some+value")
 	}
 	benchmark(b, g, "GET", "/v2/keys?recursive=true&sorted=true", "")
 }
 
 // BenchmarkSocketGet includes net/http, and a client on the same processor. In package front is what most requests go through.
 func BenchmarkSocketGet(b *testing.B) {
-	g := newRig(b, Options{})
-	g.do("PUT", "/v2/keys/some/key", "value="+strings.Repeat("v", 100))
-	c := dial(b, g.listen(b))
+	g := apitest.NewRig(b, httpapi.Options{})
+	g.Request("PUT", "/v2/keys/some/key", "value="+strings.Repeat("v", 100))
+	c := apitest.Dial(b, g.Listen(b))
 	buf := make([]byte, 4096)
 	b.ReportAllocs()
 	for b.Loop() {
-		c.send("GET /v2/keys/some/key HTTP/1.1\r\nHost: h\r\n\r\n")
+		c.Send("GET /v2/keys/some/key HTTP/1.1\r\nHost: h\r\n\r\n")
 		if n, err := c.Read(buf); err != nil || n < 100 {
 			b.Fatal(n, err)
 		}

@@ -6,7 +6,7 @@
 //	guard.go     refuses connections beyond the limit, on both ports; heads.go bounds the memory of heads
 //	handler.go   CORS, unclean paths (path.go), and the routes; hosts.go checks the Host header
 //	cors.go      which origins get the CORS headers
-//	keys.go      serveKey calls the steps below: parse, authorize, execute
+//	keys.go      ServeKey calls the steps below: parse, authorize, execute
 //	body.go      reads the body in bounded memory
 //	form.go      finds the parameters in it, in whatever form a client sends them
 //	deletebody.go  finds the conditions in the body of a DELETE

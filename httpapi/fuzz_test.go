@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bufio"
@@ -11,6 +11,10 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"pando/httpapi"
+	"pando/httpapi/internal/wire"
+	"pando/test/harness/apitest"
 )
 
 // heads are requests that reach every handler; the fuzzer goes on from there.
@@ -58,21 +62,21 @@ func answered(t *testing.T, h http.Handler, data []byte) (r *http.Request, w *ht
 func FuzzClientPort(f *testing.F) {
 	heads(f)
 	core, logs := observer.New(zap.ErrorLevel)
-	var g *rig
+	var g *apitest.Rig
 	served := 0
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if served%10_000 == 0 { // the tree does not grow for ever
-			g = newRig(t, Options{CORS: []string{"*"}, Logger: zap.New(core)})
+			g = apitest.NewRig(t, httpapi.Options{CORS: []string{"*"}, Logger: zap.New(core)})
 		}
 		served++
-		r, w := answered(t, GuardConnections(g.handler), data)
+		r, w := answered(t, httpapi.GuardConnections(g.Handler), data)
 		if panics := logs.FilterMessage("panic while serving a request").TakeAll(); len(panics) > 0 {
 			t.Fatalf("%+v", panics)
 		}
 		if r == nil {
 			return
 		}
-		if body := w.Body.Bytes(); r.Method != http.MethodHead && w.Header().Get("Content-Type") == typeJSON[0] && len(body) > 0 && !json.Valid(body) {
+		if body := w.Body.Bytes(); r.Method != http.MethodHead && w.Header().Get("Content-Type") == wire.TypeJSON[0] && len(body) > 0 && !json.Valid(body) {
 			t.Fatalf("%d %s", w.Code, body)
 		}
 	})
@@ -81,8 +85,8 @@ func FuzzClientPort(f *testing.F) {
 // FuzzPeerPort: the same for what the peer port serves beside raft.
 func FuzzPeerPort(f *testing.F) {
 	heads(f)
-	g := newRig(f, Options{})
-	h := GuardConnections(NewPeer(g, fixedTime))
+	g := apitest.NewRig(f, httpapi.Options{})
+	h := httpapi.GuardConnections(httpapi.NewPeer(g, apitest.Now))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if r, w := answered(t, h, data); r != nil && (w.Code < 200 || w.Code > 599) {
 			t.Fatal(w.Code)

@@ -4,6 +4,9 @@ import (
 	"context"
 	"net"
 	"net/http"
+
+	"pando/httpapi/internal/keysapi"
+	"pando/httpapi/internal/wire"
 )
 
 // causeTooManyConnections is what a client is told whose connection is refused.
@@ -39,14 +42,14 @@ func guardConnections(h http.Handler) http.Handler {
 			h.ServeHTTP(w, r)
 		case c.Refused():
 			w.Header()["Connection"] = closing
-			refuse(w, r, causeTooManyConnections)
+			keysapi.Refuse(w, r, causeTooManyConnections)
 		case r.ProtoMajor > 1:
 			if heads, more := &c.Head().of.budget, headSize(r)-freeHead; more > 0 {
-				if !heads.take(more) {
-					refuse(w, r, causeTooMany)
+				if !heads.Take(more) {
+					keysapi.Refuse(w, r, wire.CauseTooMany)
 					return
 				}
-				defer heads.give(more)
+				defer heads.Give(more)
 			}
 			h.ServeHTTP(w, r)
 		default:

@@ -7,15 +7,18 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/httpapi/internal/keysapi"
+	"pando/httpapi/internal/parse"
+	"pando/httpapi/internal/wire"
 	"pando/internal/guard/budget"
 	"pando/internal/ports/ability"
 )
 
 // handler serves the client port.
 type handler struct {
-	keys   *keysHandler
+	keys   *keysapi.Handler
 	router http.Handler
-	cors   cors
+	cors   wire.CORS
 	budget *budget.Budget
 	log    *zap.Logger
 }
@@ -25,19 +28,19 @@ type handler struct {
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer h.logPanic(r)
 	delete(r.Header, "Cookie") // never read; with HTTP/2 they take much more than the client has sent
-	if awaitsBody(r) {
-		startReadDeadline(w)
+	if parse.AwaitsBody(r) {
+		parse.StartReadDeadline(w)
 	}
-	h.cors.set(w.Header(), r)
-	h.keys.setDate(w)
+	h.cors.Set(w.Header(), r)
+	h.keys.SetDate(w)
 	if _, dropped := r.Body.(ability.DroppedBody); dropped {
-		refuse(w, r, causeTooMany)
+		keysapi.Refuse(w, r, wire.CauseTooMany)
 		return
 	}
 	if r.ProtoMajor > 1 {
 		account := h.budget.Account(r.Context())
 		if account.OpenStream() != nil {
-			h.keys.Fail(w, r, overBudget(w, budget.ErrStreams, causeTooMany))
+			h.keys.Fail(w, r, wire.OverBudget(w, budget.ErrStreams, wire.CauseTooMany))
 			return
 		}
 		defer account.CloseStream()
@@ -51,8 +54,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodPut:
-		if key, ok := keyFromPath(r.URL.Path); ok {
-			h.keys.serveKey(w, r, key)
+		if key, ok := wire.KeyFromPath(r.URL.Path); ok {
+			h.keys.ServeKey(w, r, key)
 			return
 		}
 	}
@@ -75,7 +78,7 @@ func (h *handler) logPanic(r *http.Request) {
 func IsWrite(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodPut, http.MethodPost, http.MethodDelete:
-		return strings.HasPrefix(r.URL.Path, keysRoute) && r.Header["Content-Encoding"] == nil
+		return strings.HasPrefix(r.URL.Path, wire.KeysRoute) && r.Header["Content-Encoding"] == nil
 	}
 	return false
 }

@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/http"
 	"sync"
+
+	"pando/httpapi/internal/wire"
 )
 
 // The head of a request with many short headers takes fifteen times its length in memory, and a
@@ -28,10 +30,10 @@ var newline = []byte{'\n'}
 var errLongHeads = &net.OpError{Op: "read", Err: errors.New("httpapi: too many long request headers at once")}
 
 // Heads bounds the memory of the heads of all requests on a port.
-type Heads struct{ budget allowance }
+type Heads struct{ budget wire.Allowance }
 
 // NewHeads returns the Heads of one port.
-func NewHeads() *Heads { return &Heads{allowance{limit: headBudget}} }
+func NewHeads() *Heads { return &Heads{wire.Allowance{Limit: headBudget}} }
 
 // Head counts what one connection takes for the head of its request. The listener makes one for
 // each connection.
@@ -60,7 +62,7 @@ func (h *Head) Count(read []byte) error {
 	if more <= 0 {
 		return nil
 	}
-	if !h.of.budget.take(more) {
+	if !h.of.budget.Take(more) {
 		return errLongHeads
 	}
 	h.charged += more
@@ -77,7 +79,7 @@ func (h *Head) Close() {
 
 func (h *Head) release() {
 	if h.charged > 0 {
-		h.of.budget.give(h.charged)
+		h.of.budget.Give(h.charged)
 	}
 	h.read, h.charged = 0, 0
 }

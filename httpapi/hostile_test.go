@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -9,48 +9,52 @@ import (
 	"strings"
 	"testing"
 
+	"pando/httpapi"
+	"pando/httpapi/internal/parse"
+	"pando/httpapi/internal/wire"
 	"pando/internal/ports/ability"
 	"pando/store"
+	"pando/test/harness/apitest"
 )
 
 func TestADeepPathIsRefused(t *testing.T) {
-	g := newRig(t, Options{})
-	c := dial(t, g.listen(t))
+	g := apitest.NewRig(t, httpapi.Options{})
+	c := apitest.Dial(t, g.Listen(t))
 	deep := "/v2/keys" + strings.Repeat("/a", 100_000)
 	for _, method := range []string{"PUT", "POST", "DELETE"} {
-		c.send(method + " " + deep + " HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
-		checkRefused(t, c.answer(method), 400, 209, "key is too deep")
+		c.Send(method + " " + deep + " HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
+		apitest.CheckRefused(t, c.Answer(method), 400, 209, "key is too deep")
 	}
-	checkRefused(t, c.get(deep+"?wait=true"), 400, 209, "key is too deep")
-	checkRefused(t, c.get(deep), 404, 100, `"cause":"/a"`)
+	apitest.CheckRefused(t, c.Get(deep+"?wait=true"), 400, 209, "key is too deep")
+	apitest.CheckRefused(t, c.Get(deep), 404, 100, `"cause":"/a"`)
 	if g.View().Index != 3 {
 		t.Error("something was written")
 	}
 }
 
 func TestTheDeepestKeyIsServed(t *testing.T) {
-	g := newRig(t, Options{})
+	g := apitest.NewRig(t, httpapi.Options{})
 	key := strings.Repeat("/a", store.MaxElements-1)
-	if w := g.do("POST", "/v2/keys"+key, "value=v"); w.Code != 201 {
+	if w := g.Request("POST", "/v2/keys"+key, "value=v"); w.Code != 201 {
 		t.Fatal(w.Code, w.Body)
 	}
-	w := g.do("GET", "/v2/keys?recursive=true", "")
+	w := g.Request("GET", "/v2/keys?recursive=true", "")
 	if got := strings.Count(w.Body.String(), `"nodes":[`); w.Code != 200 || got != store.MaxElements {
 		t.Errorf("%d, %d levels", w.Code, got)
 	}
 }
 
 func TestTooManyParametersAreRefused(t *testing.T) {
-	c := dial(t, newRig(t, Options{}).listen(t))
+	c := apitest.Dial(t, apitest.NewRig(t, httpapi.Options{}).Listen(t))
 	form := strings.Repeat("k&", 1_000_000)
-	c.send(fmt.Sprintf("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s", formType, len(form), form))
-	checkRefused(t, c.answer("PUT"), 400, 210, "number of URL query parameters exceeded limit")
+	c.Send(fmt.Sprintf("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s", parse.FormType, len(form), form))
+	apitest.CheckRefused(t, c.Answer("PUT"), 400, 210, "number of URL query parameters exceeded limit")
 }
 
 func TestTheLongestForm(t *testing.T) {
-	g := newRig(t, Options{})
-	addr := g.listen(t)
-	value := strings.Repeat("h", int(DefaultLimits().BodyBytes)-len("value="))
+	g := apitest.NewRig(t, httpapi.Options{})
+	addr := g.Listen(t)
+	value := strings.Repeat("h", int(httpapi.DefaultLimits().BodyBytes)-len("value="))
 	for _, c := range []struct {
 		extra  string
 		status int
@@ -61,39 +65,39 @@ func TestTheLongestForm(t *testing.T) {
 				body = io.MultiReader(body) // of no known length
 			}
 			r, _ := http.NewRequest("PUT", fmt.Sprintf("http://%s/v2/keys/k?prevExist=false", addr), body)
-			r.Header.Set("Content-Type", formType)
+			r.Header.Set("Content-Type", parse.FormType)
 			resp, err := http.DefaultClient.Do(r)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if c.status == 400 {
-				checkRefused(t, resp, 400, 210, "http: POST too large")
+				apitest.CheckRefused(t, resp, 400, 210, "http: POST too large")
 			} else if resp.StatusCode != 201 {
 				t.Error(resp.Status)
 			}
 			resp.Body.Close()
-			g.do("DELETE", "/v2/keys/k", "")
+			g.Request("DELETE", "/v2/keys/k", "")
 		}
 	}
-	if used := KeysOf(g.handler).Bodies.Used(); used != 0 {
+	if used := httpapi.KeysOf(g.Handler).Bodies.Used(); used != 0 {
 		t.Error(used, "bytes of the budget are lost")
 	}
 }
 
 func TestAnAnnouncedGigabyteTakesNoMemory(t *testing.T) {
-	c := dial(t, newRig(t, Options{}).listen(t))
-	head := "PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: 1073741824\r\nContent-Type: " + formType + "\r\n"
-	c.send(head + "Expect: 100-continue\r\n\r\n")
-	checkRefused(t, c.answer("PUT"), 400, 210, "http: POST too large")
+	c := apitest.Dial(t, apitest.NewRig(t, httpapi.Options{}).Listen(t))
+	head := "PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: 1073741824\r\nContent-Type: " + parse.FormType + "\r\n"
+	c.Send(head + "Expect: 100-continue\r\n\r\n")
+	apitest.CheckRefused(t, c.Answer("PUT"), 400, 210, "http: POST too large")
 
-	addr := newRig(t, Options{}).listen(t)
+	addr := apitest.NewRig(t, httpapi.Options{}).Listen(t)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range 100 {
-		dial(t, addr).send(head + "\r\nvalue=")
+		apitest.Dial(t, addr).Send(head + "\r\nvalue=")
 	}
-	c = dial(t, addr)
-	c.send(head + "\r\n")
+	c = apitest.Dial(t, addr)
+	c.Send(head + "\r\n")
 	go func() { // it is read as far as it has to be, and then the connection goes
 		zeros := make([]byte, 1<<20)
 		for range 1024 {
@@ -102,7 +106,7 @@ func TestAnAnnouncedGigabyteTakesNoMemory(t *testing.T) {
 			}
 		}
 	}()
-	checkRefused(t, c.answer("PUT"), 400, 210, "http: POST too large")
+	apitest.CheckRefused(t, c.Answer("PUT"), 400, 210, "http: POST too large")
 	runtime.ReadMemStats(&after)
 	if grown := int64(after.Sys) - int64(before.Sys); grown > 64<<20 {
 		t.Error(grown>>20, "MiB more")
@@ -110,67 +114,67 @@ func TestAnAnnouncedGigabyteTakesNoMemory(t *testing.T) {
 }
 
 func TestBodiesShareABudget(t *testing.T) {
-	g := newRig(t, Options{})
-	KeysOf(g.handler).Bodies.limit = 100 << 10
-	addr := g.listen(t)
+	g := apitest.NewRig(t, httpapi.Options{})
+	httpapi.KeysOf(g.Handler).Bodies.Limit = 100 << 10
+	addr := g.Listen(t)
 	half := strings.Repeat("v", 60<<10) // a whole one fits into the sockets: it may be refused before it has been sent
-	head := fmt.Sprintf("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\nContent-Type: %s\r\n\r\n", 2*len(half), formType)
-	holder := dial(t, addr)
-	holder.send(head + half)
-	other := dial(t, addr)
-	other.send(head + half + half)
-	resp := other.answer("PUT")
+	head := fmt.Sprintf("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\nContent-Type: %s\r\n\r\n", 2*len(half), parse.FormType)
+	holder := apitest.Dial(t, addr)
+	holder.Send(head + half)
+	other := apitest.Dial(t, addr)
+	other.Send(head + half + half)
+	resp := other.Answer("PUT")
 	if resp.StatusCode != 503 {
 		// The other one was first.
-		holder.send(half)
-		resp = holder.answer("PUT")
+		holder.Send(half)
+		resp = holder.Answer("PUT")
 	}
-	checkRefused(t, resp, 503, 300, "etcdserver: too many requests")
-	if w := g.do("PUT", "/v2/keys/small", "value=x"); w.Code != 201 {
+	apitest.CheckRefused(t, resp, 503, 300, "etcdserver: too many requests")
+	if w := g.Request("PUT", "/v2/keys/small", "value=x"); w.Code != 201 {
 		t.Error("a small body needs no budget:", w.Code)
 	}
 }
 
 func TestALongHeadIsRefused(t *testing.T) {
-	c := dial(t, newRig(t, Options{}).listen(t))
+	c := apitest.Dial(t, apitest.NewRig(t, httpapi.Options{}).Listen(t))
 	go c.Write([]byte("GET /v2/keys/k?x=" + strings.Repeat("a", 1_200_000) + " HTTP/1.1\r\nHost: h\r\n\r\n"))
-	if resp := c.answer("GET"); resp.StatusCode != 431 || resp.Header.Get("Content-Type") != typeText[0] {
+	if resp := c.Answer("GET"); resp.StatusCode != 431 || resp.Header.Get("Content-Type") != wire.TypeText[0] {
 		t.Error(resp.Status, resp.Header)
 	}
 }
 
 func TestBytesThatAreNotUTF8(t *testing.T) {
-	g := newRig(t, Options{})
-	c := dial(t, g.listen(t))
-	c.send("PUT /v2/keys/%ff%00/\xfe HTTP/1.1\r\nHost: h\r\nContent-Type: " + formType + "\r\nContent-Length: 10\r\n\r\nvalue=\xc3%28")
-	body, err := io.ReadAll(c.answer("PUT").Body)
+	g := apitest.NewRig(t, httpapi.Options{})
+	c := apitest.Dial(t, g.Listen(t))
+	c.Send("PUT /v2/keys/%ff%00/\xfe HTTP/1.1\r\nHost: h\r\nContent-Type: " + parse.FormType + "\r\nContent-Length: 10\r\n\r\nvalue=\xc3%28")
+	body, err := io.ReadAll(c.Answer("PUT").Body)
 	want := `{"action":"set","node":{"key":"/\ufffd\u0000/\ufffd","value":"\ufffd(","modifiedIndex":4,"createdIndex":4}}` + "\n"
 	if err != nil || string(body) != want {
 		t.Errorf("%s, %v", body, err)
 	}
-	if w := g.do("GET", "/v2/keys/%ff%00/%fe", ""); w.Code != 200 {
+	if w := g.Request("GET", "/v2/keys/%ff%00/%fe", ""); w.Code != 200 {
 		t.Error("the key is not the bytes that were sent:", w.Body)
 	}
-	if w := g.do("GET", "/v2/keys/%fe%00/%fe", ""); w.Code != 404 {
+	if w := g.Request("GET", "/v2/keys/%fe%00/%fe", ""); w.Code != 404 {
 		t.Error("another key prints alike and is taken for this one")
 	}
 }
 
 // A broken chunked body is an error; nothing of it is written.
 func TestABrokenBodyIsRefused(t *testing.T) {
-	g := newRig(t, Options{})
-	c := dial(t, g.listen(t))
-	c.send("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Type: " + formType + "\r\nTransfer-Encoding: chunked\r\n\r\n7\r\nvalue=x\r\nzz\r\n")
-	checkRefused(t, c.answer("PUT"), 400, 210, "")
+	g := apitest.NewRig(t, httpapi.Options{})
+	c := apitest.Dial(t, g.Listen(t))
+	c.Send("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Type: " + parse.FormType + "\r\nTransfer-Encoding: chunked\r\n\r\n7\r\nvalue=x\r\nzz\r\n")
+	apitest.CheckRefused(t, c.Answer("PUT"), 400, 210, "")
 	if g.View().Index != 3 {
 		t.Error("something was written")
 	}
 }
 
 func TestTxnBeyondTheBudgetWritesNothing(t *testing.T) {
-	g := newTxnRig(t)
-	KeysOf(g.handler).Bodies.limit = chunkSize
-	w := g.do("POST", txnRoute, `{"ops":[{"method":"PUT","key":"a","value":"`+strings.Repeat("x", 2*chunkSize)+`"}]}`)
+	g := apitest.NewTxnRig(t)
+	httpapi.KeysOf(g.Handler).Bodies.Limit = wire.ChunkSize
+	w := g.Request("POST", wire.TxnRoute, `{"ops":[{"method":"PUT","key":"a","value":"`+strings.Repeat("x", 2*wire.ChunkSize)+`"}]}`)
 	if w.Code != 503 || g.View().Index != 3 {
 		t.Error(w.Code, g.View().Index)
 	}
@@ -179,8 +183,8 @@ func TestTxnBeyondTheBudgetWritesNothing(t *testing.T) {
 func TestDroppedBodyIsRefused(t *testing.T) {
 	r, _ := http.NewRequest("PUT", "/v2/keys/k", ability.DroppedBody{})
 	w := httptest.NewRecorder()
-	newRig(t, Options{}).handler.ServeHTTP(w, r)
-	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), causeTooMany) {
+	apitest.NewRig(t, httpapi.Options{}).Handler.ServeHTTP(w, r)
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), wire.CauseTooMany) {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"pando/httpapi/internal/wire"
 )
 
 // WithHosts has h answer only requests for one of the hosts, as etcd 3.4 does with
@@ -38,9 +40,9 @@ func hostOf(r *http.Request) string {
 // WithCORS adds the CORS headers of a client port to what h answers, and answers OPTIONS itself, as the client port does. For
 // h that is none: a proxy.
 func WithCORS(origins []string, h http.Handler) http.Handler {
-	c := newCORS(origins)
+	c := wire.NewCORS(origins)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c.set(w.Header(), r)
+		c.Set(w.Header(), r)
 		if r.Method != http.MethodOptions {
 			h.ServeHTTP(w, r)
 		}

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -12,7 +12,10 @@ import (
 	"go.uber.org/zap"
 
 	"pando/auth"
+	"pando/httpapi"
+	"pando/httpapi/internal/gate"
 	"pando/internal/member/outcome"
+	"pando/test/harness/apitest"
 )
 
 func TestEveryOutcomeHasItsAnswer(t *testing.T) {
@@ -23,7 +26,7 @@ func TestEveryOutcomeHasItsAnswer(t *testing.T) {
 		outcome.Conflict: 409, outcome.IDExists: 409, outcome.PeerURLExists: 409, outcome.LastMember: 409,
 		outcome.NotLearner: 409, outcome.LearnerBehind: 409, outcome.TooManyLearners: 409,
 	}
-	api, g := KeysOf(newRig(t, Options{}).handler), &Gate{Logger: zap.NewNop()}
+	api, g := httpapi.KeysOf(apitest.NewRig(t, httpapi.Options{}).Handler), &gate.Gate{Logger: zap.NewNop()}
 	for kind := outcome.InDoubt; kind <= outcome.TooManyLearners; kind++ {
 		err := fmt.Errorf("wrapped: %w", &outcome.Error{Kind: kind, Message: "why", Hint: "; hint"})
 		expect := func(w *httptest.ResponseRecorder, body string) {
@@ -34,7 +37,7 @@ func TestEveryOutcomeHasItsAnswer(t *testing.T) {
 		keys, members := httptest.NewRecorder(), httptest.NewRecorder()
 		api.Fail(keys, httptest.NewRequest("PUT", "/v2/keys/a", nil), err)
 		expect(keys, `{"errorCode":300,"message":"Raft Internal Error","cause":"why; hint","index":0}`)
-		g.failMessage(members, httptest.NewRequest("POST", "/v2/members", nil), err)
+		g.FailMessage(members, httptest.NewRequest("POST", "/v2/members", nil), err)
 		if statuses[kind] == 500 {
 			expect(members, `{"message":"Internal Server Error"}`)
 		} else {
@@ -45,21 +48,21 @@ func TestEveryOutcomeHasItsAnswer(t *testing.T) {
 
 // What the server could not do says so in the form of its part of the API.
 func TestAuthFailures(t *testing.T) {
-	api, g := KeysOf(newRig(t, Options{}).handler), &Gate{Logger: zap.NewNop()}
+	api, g := httpapi.KeysOf(apitest.NewRig(t, httpapi.Options{}).Handler), &gate.Gate{Logger: zap.NewNop()}
 	for _, c := range []struct {
 		err           error
 		status        int
 		keys, message string
 	}{
-		{auth.ErrDenied, 401, unauthorized, `{"message":"Insufficient credentials"}`},
+		{auth.ErrDenied, 401, apitest.Unauthorized, `{"message":"Insufficient credentials"}`},
 		{auth.ErrBusy, 503, `{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: too many requests","index":0}` + "\n", `{"message":"etcdserver: too many requests"}`},
-		{&Failure{Status: 503, Cause: "disk full"}, 503, `{"errorCode":300,"message":"Raft Internal Error","cause":"disk full","index":0}` + "\n", `{"message":"disk full"}`},
-		{&Failure{Status: 500, Cause: "timeout"}, 500, `{"errorCode":300,"message":"Raft Internal Error","cause":"timeout","index":0}` + "\n", `{"message":"Internal Server Error"}`},
+		{&httpapi.Failure{Status: 503, Cause: "disk full"}, 503, `{"errorCode":300,"message":"Raft Internal Error","cause":"disk full","index":0}` + "\n", `{"message":"disk full"}`},
+		{&httpapi.Failure{Status: 500, Cause: "timeout"}, 500, `{"errorCode":300,"message":"Raft Internal Error","cause":"timeout","index":0}` + "\n", `{"message":"Internal Server Error"}`},
 		{errors.New("a bug"), 500, `{"errorCode":300,"message":"Raft Internal Error","cause":"a bug","index":0}` + "\n", `{"message":"Internal Server Error"}`},
 	} {
 		r := httptest.NewRequest("GET", "/", nil)
 		for want, fail := range map[string]func(http.ResponseWriter, *http.Request, error){
-			c.keys: api.Fail, c.message: g.failMessage,
+			c.keys: api.Fail, c.message: g.FailMessage,
 		} {
 			w := httptest.NewRecorder()
 			if fail(w, r, c.err); w.Code != c.status || w.Body.String() != want {
@@ -72,5 +75,5 @@ func TestAuthFailures(t *testing.T) {
 			t.Error("a client that has gone was answered")
 		}
 	}()
-	g.failMessage(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), context.Canceled)
+	g.FailMessage(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), context.Canceled)
 }

@@ -6,11 +6,12 @@ import (
 	"sync"
 
 	"pando/docs"
+	"pando/httpapi/internal/wire"
 )
 
 // notFoundOrPage answers as etcd does, except that it leads a browser from / to the web page.
 func notFoundOrPage(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/" && isRead(r) && isFromBrowser(r) {
+	if r.URL.Path == "/" && wire.IsRead(r) && isFromBrowser(r) {
 		redirectToPage(http.StatusFound)(w, r)
 		return
 	}

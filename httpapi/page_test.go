@@ -1,27 +1,30 @@
-package httpapi
+package httpapi_test
 
 import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"pando/httpapi"
+	"pando/test/harness/apitest"
 )
 
 func TestOnlyBrowsersAreLedToThePage(t *testing.T) {
 	const firefox, html = "Mozilla/5.0 (X11; Linux x86_64) Firefox/140.0", "text/html,*/*;q=0.8"
-	on, off := newRig(t, Options{Page: http.NotFoundHandler()}), newRig(t, Options{})
+	on, off := apitest.NewRig(t, httpapi.Options{Page: http.NotFoundHandler()}), apitest.NewRig(t, httpapi.Options{})
 	for _, c := range []struct {
 		handler                     http.Handler
 		method, path, agent, accept string
 		status                      int
 	}{
-		{on.handler, "GET", "/", firefox, html, 302},
-		{on.handler, "GET", "/ui", "curl/8.5.0", "*/*", 301},
-		{on.handler, "GET", "/", "curl/8.5.0", "*/*", 404},
-		{on.handler, "GET", "/", "Java/1.8.0", html, 404},
-		{on.handler, "GET", "/", "Mozilla/5.0 PowerShell/7.4", "", 404},
-		{on.handler, "POST", "/", firefox, html, 404},
-		{on.handler, "GET", "/other", firefox, html, 404},
-		{off.handler, "GET", "/", firefox, html, 404},
+		{on.Handler, "GET", "/", firefox, html, 302},
+		{on.Handler, "GET", "/ui", "curl/8.5.0", "*/*", 301},
+		{on.Handler, "GET", "/", "curl/8.5.0", "*/*", 404},
+		{on.Handler, "GET", "/", "Java/1.8.0", html, 404},
+		{on.Handler, "GET", "/", "Mozilla/5.0 PowerShell/7.4", "", 404},
+		{on.Handler, "POST", "/", firefox, html, 404},
+		{on.Handler, "GET", "/other", firefox, html, 404},
+		{off.Handler, "GET", "/", firefox, html, 404},
 	} {
 		r := httptest.NewRequest(c.method, c.path, nil)
 		r.Header.Set("User-Agent", c.agent)

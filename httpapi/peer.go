@@ -6,6 +6,10 @@ import (
 	"time"
 
 	"github.com/go-chi/chi/v5"
+
+	"pando/httpapi/internal/admin"
+	"pando/httpapi/internal/parse"
+	"pando/httpapi/internal/wire"
 )
 
 // peerMember is a member as the peer port shows it; those who join, and proxies, read it: docs/dev/spec/cluster.md,
@@ -23,25 +27,25 @@ type peerMember struct {
 // served.
 func NewPeer(s Server, now func() time.Time) http.Handler {
 	mux := chi.NewMux()
-	clusterID := []string{hexID(s.ClusterID())}
+	clusterID := []string{wire.HexID(s.ClusterID())}
 	mux.HandleFunc("/members", allow(func(w http.ResponseWriter, r *http.Request) {
 		w.Header()["X-Etcd-Cluster-Id"] = clusterID
 		list := []peerMember{}
 		v := s.View()
 		for _, m := range v.Members() {
-			list = append(list, peerMember{m.ID, listed(m.PeerURLs), v.MarkedAsLearner(m.ID), m.Name, m.ClientURLs})
+			list = append(list, peerMember{m.ID, wire.OrEmpty(m.PeerURLs), v.MarkedAsLearner(m.ID), m.Name, m.ClientURLs})
 		}
-		writeJSON(w, http.StatusOK, list)
+		wire.WriteJSON(w, http.StatusOK, list)
 	}, http.MethodGet))
-	mux.HandleFunc("/version", allow(serveVersion(s, nil), http.MethodGet))
+	mux.HandleFunc("/version", allow(admin.Version(s, nil), http.MethodGet))
 	mux.HandleFunc("/raft/probing", func(w http.ResponseWriter, r *http.Request) {
-		w.Header()["Content-Type"] = typeText
+		w.Header()["Content-Type"] = wire.TypeText
 		_, _ = io.WriteString(w, `{"OK":true,"Now":"`+now().Format(time.RFC3339Nano)+"\"}\n")
 	})
 	mux.NotFound(http.NotFound)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength != 0 {
-			startReadDeadline(w)
+			parse.StartReadDeadline(w)
 		}
 		if isUnclean(r.URL.Path) {
 			redirectToClean(w, r)

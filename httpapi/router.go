@@ -7,6 +7,9 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
+	"pando/httpapi/internal/gate"
+	"pando/httpapi/internal/keysapi"
+	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
 	"pando/internal/history/tracing"
 )
@@ -15,8 +18,8 @@ import (
 // requests are counted, and may have checks of its own.
 type router struct {
 	mux      *chi.Mux
-	gate     *Gate
-	keys     *keysHandler
+	gate     *gate.Gate
+	keys     *keysapi.Handler
 	observer Observer
 	tracer   *tracing.Tracer
 }
@@ -26,24 +29,24 @@ type router struct {
 const unobserved = ""
 
 // handle registers one pattern.
-func (rt *router) handle(pattern, name string, f http.HandlerFunc, checks ...precheck) {
+func (rt *router) handle(pattern, name string, f http.HandlerFunc, checks ...wire.Check) {
 	rt.with(pattern, name, checks).Handle(pattern, f)
 }
 
 // subtree registers a path, and all paths below it.
-func (rt *router) subtree(path, name string, f http.HandlerFunc, checks ...precheck) {
+func (rt *router) subtree(path, name string, f http.HandlerFunc, checks ...wire.Check) {
 	rt.handle(path, name, f, checks...)
 	rt.handle(path+"/*", name, f, checks...)
 }
 
 // mount registers the sub-router of a collection.
-func (rt *router) mount(path, name string, collection chi.Router, checks ...precheck) {
+func (rt *router) mount(path, name string, collection chi.Router, checks ...wire.Check) {
 	rt.with(path, name, checks).Mount(path, collection)
 }
 
 // with returns the middleware of a route, in the order in which a request passes through it. As in
 // etcd, a route's own checks come before the client's rights, and so run outside any sub-router.
-func (rt *router) with(pattern, name string, checks []precheck) chi.Router {
+func (rt *router) with(pattern, name string, checks []wire.Check) chi.Router {
 	row := access.RouteOf(pattern)
 	chain := rt.mux.With()
 	if name != unobserved {
@@ -54,7 +57,7 @@ func (rt *router) with(pattern, name string, checks []precheck) chi.Router {
 	for _, check := range checks {
 		chain.Use(check.Then)
 	}
-	fail := rt.gate.failMessage
+	fail := rt.gate.FailMessage
 	if IsPast(pattern) {
 		fail = rt.keys.Fail
 	}
@@ -67,9 +70,9 @@ func (rt *router) observe(path, name string) func(http.Handler) http.Handler {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			began := time.Now()
-			response := &statusWriter{ResponseWriter: w, status: http.StatusOK}
+			response := &wire.StatusWriter{ResponseWriter: w, Status: http.StatusOK}
 			next.ServeHTTP(response, r)
-			answered(r.Method, response.status, time.Since(began))
+			answered(r.Method, response.Status, time.Since(began))
 			if rt.tracer == nil {
 				return
 			}
@@ -77,8 +80,8 @@ func (rt *router) observe(path, name string) func(http.Handler) http.Handler {
 			if r.URL.Path != path {
 				route += "/*"
 			}
-			if span := startSpan(rt.tracer, r, route, began); span != nil {
-				endSpan(span, r, route, response.status, time.Since(began))
+			if span := wire.StartSpan(rt.tracer, r, route, began); span != nil {
+				wire.EndSpan(span, r, route, response.Status, time.Since(began))
 			}
 		})
 	}
@@ -86,9 +89,9 @@ func (rt *router) observe(path, name string) func(http.Handler) http.Handler {
 
 // unconditional is the check of all routes but the keys: nothing that they change has an ETag.
 func unconditional(w http.ResponseWriter, r *http.Request) bool {
-	for _, name := range conditionHeaders {
-		if conditionOf(r, name) != "" && !isRead(r) {
-			writeMessage(w, http.StatusPreconditionFailed, name+" cannot be compared on this route")
+	for _, name := range wire.ConditionHeaders {
+		if wire.ConditionOf(r, name) != "" && !wire.IsRead(r) {
+			wire.WriteMessage(w, http.StatusPreconditionFailed, name+" cannot be compared on this route")
 			return false
 		}
 	}
@@ -98,7 +101,7 @@ func unconditional(w http.ResponseWriter, r *http.Request) bool {
 // allow refuses other methods than those given. It does so after all middleware, whereas the check
 // wire.Only comes before the client's rights and turn.
 func allow(f http.HandlerFunc, methods ...string) http.HandlerFunc {
-	return only(methods...).Then(f).ServeHTTP
+	return wire.Only(methods...).Then(f).ServeHTTP
 }
 
 // prepareForChi makes chi match the decoded path, and unknown methods. chi would answer an unknown

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -6,6 +6,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"pando/httpapi"
+	"pando/httpapi/internal/wire"
+	"pando/test/harness/apitest"
 )
 
 func TestRoutes(t *testing.T) {
@@ -14,7 +18,7 @@ func TestRoutes(t *testing.T) {
 		refused  = "Method Not Allowed\n"
 		member   = `{"id":"c1","name":"one","peerURLs":["http://127.0.0.1:2380"],"clientURLs":["http://127.0.0.1:2379"]}`
 	)
-	g := newRig(t, Options{})
+	g := apitest.NewRig(t, httpapi.Options{})
 	for _, c := range []struct {
 		method, target string
 		status         int
@@ -52,7 +56,7 @@ func TestRoutes(t *testing.T) {
 		{"GET", "/v2%2F%6Bey%73", 200, "", `{"action":"get","node":{"dir":true}}` + "\n"},
 		{"DELETE", "/v2%2Fkeys/none", 404, "", `{"errorCode":100,"message":"Key not found","cause":"/none","index":3}` + "\n"},
 	} {
-		w := g.do(c.method, c.target, "")
+		w := g.Request(c.method, c.target, "")
 		if w.Code != c.status || w.Header().Get("Allow") != c.allow || w.Body.String() != c.body {
 			t.Errorf("%s %s: %d, Allow %q, %s", c.method, c.target, w.Code, w.Header().Get("Allow"), w.Body)
 		}
@@ -66,25 +70,25 @@ func TestRoutes(t *testing.T) {
 }
 
 func TestWithoutALeader(t *testing.T) {
-	g := newRig(t, Options{})
-	g.leader, g.sick = 0, true
-	if w := g.do("GET", "/v2/members/leader", ""); w.Code != 503 || w.Body.String() != `{"message":"During election"}` {
+	g := apitest.NewRig(t, httpapi.Options{})
+	g.LeaderID, g.Sick = 0, true
+	if w := g.Request("GET", "/v2/members/leader", ""); w.Code != 503 || w.Body.String() != `{"message":"During election"}` {
 		t.Error(w.Code, w.Body)
 	}
-	if w := g.do("GET", "/health", ""); w.Code != 503 || w.Body.String() != `{"health": "false"}`+"\n" {
+	if w := g.Request("GET", "/health", ""); w.Code != 503 || w.Body.String() != `{"health": "false"}`+"\n" {
 		t.Error(w.Code, w.Body)
 	}
-	g.leader = 0xdead // removed, or not known here yet
-	if w := g.do("GET", "/v2/members/leader", ""); w.Code != 503 {
+	g.LeaderID = 0xdead // removed, or not known here yet
+	if w := g.Request("GET", "/v2/members/leader", ""); w.Code != 503 {
 		t.Error(w.Code, w.Body)
 	}
 }
 
 func TestOptionsIsAnsweredAnywhere(t *testing.T) {
-	c := dial(t, newRig(t, Options{CORS: []string{"*"}}).listen(t))
+	c := apitest.Dial(t, apitest.NewRig(t, httpapi.Options{CORS: []string{"*"}}).Listen(t))
 	for _, target := range []string{"/v2/keys/k", "/nonsense", "/v2/keys//a/../b", "*"} {
-		c.send("OPTIONS " + target + " HTTP/1.1\r\nHost: h\r\n\r\n")
-		resp := c.answer("OPTIONS")
+		c.Send("OPTIONS " + target + " HTTP/1.1\r\nHost: h\r\n\r\n")
+		resp := c.Answer("OPTIONS")
 		if resp.StatusCode != 200 || resp.ContentLength != 0 || resp.Header.Get("Access-Control-Allow-Origin") != "*" {
 			t.Error(target, resp.Status, resp.ContentLength, resp.Header)
 		}
@@ -92,8 +96,8 @@ func TestOptionsIsAnsweredAnywhere(t *testing.T) {
 }
 
 func TestPeerPort(t *testing.T) {
-	g := newRig(t, Options{})
-	g.handler = NewPeer(g.lone, time.Now)
+	g := apitest.NewRig(t, httpapi.Options{})
+	g.Handler = httpapi.NewPeer(g.Member, time.Now)
 	for _, c := range []struct {
 		method, target string
 		status         int
@@ -107,56 +111,56 @@ func TestPeerPort(t *testing.T) {
 		{"OPTIONS", "/members", 405, "Method Not Allowed\n"},
 		{"PUT", "/x//members", 301, ""},
 	} {
-		if w := g.do(c.method, c.target, ""); w.Code != c.status || w.Body.String() != c.body {
+		if w := g.Request(c.method, c.target, ""); w.Code != c.status || w.Body.String() != c.body {
 			t.Errorf("%s %s: %d %s", c.method, c.target, w.Code, w.Body)
 		}
 	}
-	if w := g.do("GET", "/members", ""); w.Header().Get("X-Etcd-Cluster-Id") != "abc" {
+	if w := g.Request("GET", "/members", ""); w.Header().Get("X-Etcd-Cluster-Id") != "abc" {
 		t.Error(w.Header())
 	}
 	var probe struct {
 		OK  bool
 		Now time.Time
 	}
-	w := g.do("GET", "/raft/probing", "")
-	if err := json.Unmarshal(w.Body.Bytes(), &probe); err != nil || !probe.OK || probe.Now.IsZero() || w.Header().Get("Content-Type") != typeText[0] {
+	w := g.Request("GET", "/raft/probing", "")
+	if err := json.Unmarshal(w.Body.Bytes(), &probe); err != nil || !probe.OK || probe.Now.IsZero() || w.Header().Get("Content-Type") != wire.TypeText[0] {
 		t.Error(err, w.Body, w.Header())
 	}
 }
 
 func TestAPanicIsNotTheEndOfTheServer(t *testing.T) {
-	g := newRig(t, Options{})
-	KeysOf(g.handler).Now = func() time.Time { panic("a bug") }
-	addr := g.listen(t)
-	broken := dial(t, addr)
-	broken.send("GET /v2/keys HTTP/1.1\r\nHost: h\r\n\r\n")
-	if _, err := broken.r.ReadByte(); err == nil {
+	g := apitest.NewRig(t, httpapi.Options{})
+	httpapi.KeysOf(g.Handler).Now = func() time.Time { panic("a bug") }
+	addr := g.Listen(t)
+	broken := apitest.Dial(t, addr)
+	broken.Send("GET /v2/keys HTTP/1.1\r\nHost: h\r\n\r\n")
+	if _, err := broken.Reader.ReadByte(); err == nil {
 		t.Error("answered")
 	}
-	if resp := dial(t, addr).get("/version"); resp.StatusCode != 200 {
+	if resp := apitest.Dial(t, addr).Get("/version"); resp.StatusCode != 200 {
 		t.Error(resp.Status)
 	}
 }
 
 func TestObserver(t *testing.T) {
-	o := &witness{}
-	g := newRig(t, Options{Observer: o})
-	g.do("PUT", "/v2/keys/a", "value=1")
-	g.do("GET", "/v2/keys/a", "")
-	g.do("HEAD", "/v2/keys/a", "")
-	g.do("GET", "/v2/keys/a?quorum=true", "")
-	g.do("GET", "/v2/keys/none", "")
-	g.do("GET", "/v2/keys/a?sorted=x", "")
-	g.do("DELETE", "/v2/keys/a?prevValue=2", "")
-	g.do("GET", "/v2/keys/a?wait=true&waitIndex=4", "")
-	g.do("GET", "/version", "")
-	g.do("POST", "/health", "")
-	g.do("BREW", "/v2/members", "")
+	o := &apitest.Observer{}
+	g := apitest.NewRig(t, httpapi.Options{Observer: o})
+	g.Request("PUT", "/v2/keys/a", "value=1")
+	g.Request("GET", "/v2/keys/a", "")
+	g.Request("HEAD", "/v2/keys/a", "")
+	g.Request("GET", "/v2/keys/a?quorum=true", "")
+	g.Request("GET", "/v2/keys/none", "")
+	g.Request("GET", "/v2/keys/a?sorted=x", "")
+	g.Request("DELETE", "/v2/keys/a?prevValue=2", "")
+	g.Request("GET", "/v2/keys/a?wait=true&waitIndex=4", "")
+	g.Request("GET", "/version", "")
+	g.Request("POST", "/health", "")
+	g.Request("BREW", "/v2/members", "")
 	want := []string{
 		"keys PUT 201", "keys GET 200", "keys HEAD 200", "keys QGET 200", "keys GET 404", "keys GET 400", "keys DELETE 412",
 		"version GET 200", "health POST 405", "members PATCH 405",
 	}
-	if !slices.Equal(o.told, want) {
-		t.Errorf("told of %q, want %q", o.told, want)
+	if !slices.Equal(o.Told, want) {
+		t.Errorf("told of %q, want %q", o.Told, want)
 	}
 }

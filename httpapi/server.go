@@ -11,6 +11,9 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
+	"pando/httpapi/internal/gate"
+	"pando/httpapi/internal/keysapi"
+	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/history/audit"
@@ -126,10 +129,10 @@ type Options struct {
 // New returns the handler of the client port.
 func New(s Server, o Options) http.Handler {
 	o.setDefaults(s)
-	g := &Gate{Server: s, Guard: o.Guard, Budget: o.Budget, Logger: o.Logger, Clients: o.Clients, Audit: o.Audit}
-	origins := newCORS(o.CORS)
-	keys := newKeysHandler(s, g, keysOptions{
-		Bodies:    &allowance{limit: min(bodyBudget, memory.OfProcess().Bodies())},
+	g := &gate.Gate{Server: s, Guard: o.Guard, Budget: o.Budget, Logger: o.Logger, Clients: o.Clients, Audit: o.Audit}
+	origins := wire.NewCORS(o.CORS)
+	keys := keysapi.New(s, g, keysapi.Options{
+		Bodies:    &wire.Allowance{Limit: min(bodyBudget, memory.OfProcess().Bodies())},
 		BodyBytes: o.Limits.BodyBytes, KeyBytes: o.Limits.HeaderBytes,
 		CORS: origins, TrustedProxies: cmp.Or(o.Self, &Self{}).TrustedProxies,
 		Past: o.Past, Now: o.Now, Clock: o.Clock, Observer: o.Observer, Slow: o.Slow, Tracer: o.Tracer,

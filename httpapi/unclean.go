@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"path"
 	"strings"
+
+	"pando/httpapi/internal/wire"
 )
 
 // isUnclean says whether a path has an empty, "." or ".." element, or nothing at all. One slash at
@@ -29,11 +31,11 @@ func isUnclean(p string) bool {
 	}
 }
 
-// answerUnclean does not redirect on rawRoute. Without -L, curl -f would take the redirection for
+// answerUnclean does not redirect on wire.RawRoute. Without -L, curl -f would take the redirection for
 // the value, or for a successful write.
 func (h *handler) answerUnclean(w http.ResponseWriter, r *http.Request) {
-	if isRaw(r.URL.Path) {
-		h.keys.Fail(w, r, invalidField(`the path has an empty, "." or ".." element`))
+	if wire.IsRaw(r.URL.Path) {
+		h.keys.Fail(w, r, wire.InvalidField(`the path has an empty, "." or ".." element`))
 		return
 	}
 	redirectToClean(w, r)

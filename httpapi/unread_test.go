@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -9,8 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pando/httpapi"
+	"pando/httpapi/internal/parse"
+	"pando/httpapi/internal/wire"
 	"pando/internal/guard/budget"
 	"pando/store"
+	"pando/test/harness/apitest"
 	"pando/test/harness/need"
 )
 
@@ -25,7 +29,7 @@ type largeWrite struct {
 var largeWrites = map[string]largeWrite{
 	"keys":         {"PUT /v2/keys/k", "value=%s", 200},
 	"raw":          {"PUT /v2/raw/k", "%s", 200},
-	"padded":       {"PUT /v2/keys/k", "value=" + strings.Repeat("v", chunkSize) + "&other=%s", 200},
+	"padded":       {"PUT /v2/keys/k", "value=" + strings.Repeat("v", wire.ChunkSize) + "&other=%s", 200},
 	"failed":       {"PUT /v2/keys/k", "prevValue=%s", 412},
 	"txn":          {"POST /v2/txn", `{"ops":[{"method":"PUT","key":"k","value":"%s"}]}`, 200},
 	"txn of reads": {"POST /v2/txn", `{"ops":[{"method":"GET","key":"%s"}]}`, 200},
@@ -38,26 +42,26 @@ func leaveUnread(t *testing.T, connections int, check func(t *testing.T, unread 
 	for name, write := range largeWrites {
 		body := fmt.Sprintf(write.body, strings.Repeat("x", largeBody))
 		request := fmt.Sprintf("%s HTTP/1.1\r\nHost: h\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s",
-			write.request, formType, len(body), body)
+			write.request, parse.FormType, len(body), body)
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				t.Cleanup(func() { pass(time.Second) }) // for the handlers to notice the closed connections
-				s := newLone(t, store.Options{HistorySize: 1})
-				g := &rig{lone: s, handler: New(transacting{lone: s}, Options{Budget: budget.New(budget.Options{Process: 64 * largeBody})})}
-				KeysOf(g.handler).Bodies.limit = 2 * largeBody
-				g.do("PUT", "/v2/keys/k", "value=old")
-				dial, before := g.listenInMemory(t), heap()
+				t.Cleanup(func() { apitest.Pass(time.Second) }) // for the handlers to notice the closed connections
+				s := apitest.NewMember(t, store.Options{HistorySize: 1})
+				g := &apitest.Rig{Member: s, Handler: httpapi.New(apitest.Transacting{Member: s}, httpapi.Options{Budget: budget.New(budget.Options{Process: 64 * largeBody})})}
+				httpapi.KeysOf(g.Handler).Bodies.Limit = 2 * largeBody
+				g.Request("PUT", "/v2/keys/k", "value=old")
+				dial, before := g.ListenInMemory(t), apitest.Heap()
 				var unread []*http.Response
 				for i := range connections {
 					c := dial()
-					c.send(request)
-					unread = append(unread, c.answer("PUT"))
+					c.Send(request)
+					unread = append(unread, c.Answer("PUT"))
 					if unread[i].StatusCode != write.status {
 						t.Fatalf("beside %d unread responses: %s", i, unread[i].Status)
 					}
 				}
-				pass(time.Second)
-				check(t, unread, heap()-before)
+				apitest.Pass(time.Second)
+				check(t, unread, apitest.Heap()-before)
 			})
 		})
 	}

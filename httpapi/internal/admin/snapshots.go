@@ -1,0 +1,94 @@
+package admin
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/httpapi/internal/gate"
+	"pando/httpapi/internal/wire"
+	"pando/internal/guard/access"
+	"pando/internal/ports/ability"
+)
+
+// Snapshots serves /v2/snapshot.
+type Snapshots struct {
+	Take      func() (Snapshot, error)
+	Remote    bool // any machine may ask while authentication is off
+	Gate      *gate.Gate
+	ClusterID uint64
+}
+
+// Snapshot is httpapi.Backup.
+type Snapshot interface {
+	io.WriterTo
+	io.Closer
+	Index() uint64
+	Size() int64
+}
+
+// unixClient is the address of all clients that come through a unix socket.
+const unixClient = "@"
+
+// Serve sends all keys, hidden ones too, with users, roles and the hashes of their passwords: to the role root alone
+// or, where authentication is off, to this machine alone, unless Remote opens it.
+func (s *Snapshots) Serve(w http.ResponseWriter, r *http.Request) error {
+	if !s.Gate.Guard.Now().Any() && !s.Remote && !fromThisMachine(r) {
+		wire.WriteMessage(w, http.StatusForbidden, "while authentication is off, a snapshot is only sent to the machine of the server; "+
+			"--remote-backups opens it to everybody who can reach this port")
+		return nil
+	}
+	v := s.Gate.Server.View()
+	b, err := s.Take()
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err := b.Close(); err != nil {
+			s.Gate.Logger.Warn("cannot release a snapshot", zap.Error(err))
+		}
+	}()
+	// Passwords may have been switched on since the request was admitted.
+	if _, _, err := s.Gate.AuthorizeRoute(w, r, access.RouteOf("/v2/snapshot")); err != nil {
+		return err
+	}
+	header, index := w.Header(), wire.Decimal(b.Index())
+	header["Content-Type"] = []string{"application/octet-stream"}
+	header["Content-Length"] = []string{strconv.FormatInt(b.Size(), 10)}
+	header["Content-Disposition"] = []string{`attachment; filename="pando-` + index + `.snap"`}
+	header["X-Etcd-Index"] = []string{index}
+	setClusterID(w, s.ClusterID)
+	if r.Method == http.MethodHead {
+		return nil
+	}
+	if b, ok := b.(ability.GrowingBackup); ok {
+		defer s.Gate.Budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
+	}
+	w, release := s.Gate.Pin(w, r, v, "/", b.Size())
+	defer release()
+	if _, err := b.WriteTo(&paced{w: w}); err != nil {
+		s.Gate.Logger.Info("a client did not read the whole snapshot", zap.String("remote", r.RemoteAddr), zap.Error(err))
+		panic(http.ErrAbortHandler) // it must not look whole
+	}
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
+	return nil
+}
+
+// fromThisMachine reports whether nobody else can have asked. A proxy on this machine may speak for anybody.
+func fromThisMachine(r *http.Request) bool {
+	from := wire.ClientAddress(r)
+	return !wire.IsForwarded(r) && (from == unixClient || isOwnAddress(net.ParseIP(from)))
+}
+
+func isOwnAddress(ip net.IP) bool {
+	own, _ := net.InterfaceAddrs() // if they cannot be listed, loopback has to do
+	return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(ip)
+	})
+}

@@ -1,0 +1,74 @@
+package gate
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"pando/httpapi/internal/wire"
+	"pando/internal/host/wait"
+	"pando/internal/ports/ability"
+	"pando/internal/ports/failover"
+)
+
+// SendsElsewhere reports whether a client that this member refuses should try another member.
+func (g *Gate) SendsElsewhere() bool {
+	server, ok := g.Server.(ability.FailoverServer)
+	return ok && server.SendsElsewhere()
+}
+
+// FailOver is called before a failure is written. It makes the client leave a member that cannot serve.
+func (g *Gate) FailOver(w http.ResponseWriter, r *http.Request, failure *wire.Failure) {
+	if failure.Status == http.StatusServiceUnavailable && g.SendsElsewhere() {
+		failover.Force(w.Header(), r)
+	}
+}
+
+// leastClientTimeout is the shortest wait after which a closed connection counts as a client that has
+// given up. Some clients close their side right after the request, and still read the response.
+const leastClientTimeout = 200 * time.Millisecond
+
+// CutOff reports whether a write would wait at this member for a leader.
+func (g *Gate) CutOff() bool {
+	server, ok := g.Server.(ability.FailoverServer)
+	return ok && server.CutOff()
+}
+
+// WriteContext returns the context in which a write is proposed. At a member that is cut off, the
+// context ends when the client gives up, so that a write which is still queued is dropped. The caller
+// must not use w until it has called done.
+func (g *Gate) WriteContext(w http.ResponseWriter, r *http.Request) (ctx context.Context, done func()) {
+	if !g.CutOff() {
+		return wire.DetachedContext(r), func() {}
+	}
+	attended, cancel := context.WithCancel(wire.DetachedContext(r))
+	began := time.Now()
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for range wait.Ticks(attended, leastClientTimeout/2) {
+			if DropIfAbandoned(w, r, began) != nil {
+				cancel()
+			}
+		}
+	})
+	return attended, func() {
+		cancel()
+		watcher.Wait()
+	}
+}
+
+// DropIfAbandoned returns an error if a write has waited since began, and its client has left. The client
+// may have retried at another member and continued, so the write would undo later writes.
+func DropIfAbandoned(w http.ResponseWriter, r *http.Request, began time.Time) error {
+	if time.Since(began) < leastClientTimeout {
+		return nil
+	}
+	if observed, ok := w.(*wire.StatusWriter); ok {
+		w = observed.Unwrap()
+	}
+	if conn, ok := w.(ability.DepartureTeller); ok && conn.ClientLeft() {
+		return context.Canceled
+	}
+	return r.Context().Err()
+}

@@ -1,0 +1,72 @@
+package keysapi
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"pando/eventhistory"
+	"pando/httpapi/internal/gate"
+	"pando/httpapi/internal/wire"
+	"pando/internal/history/past"
+	"pando/internal/history/tracing"
+	"pando/internal/member/clock"
+	"pando/internal/member/outcome"
+	"pando/slowlog"
+	"pando/store"
+)
+
+// Server is the part of httpapi.Server that the keys API uses.
+type Server interface {
+	Do(ctx context.Context, c store.Command) (store.Result, error)
+	DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error
+	Crowded() bool
+	ReadBarrier(ctx context.Context) error
+	WaitReady(ctx context.Context) error
+	View() *store.View
+	Watch(targets []eventhistory.Target, stream bool, waitIndex uint64, wake func()) (*eventhistory.Watcher, error)
+	ClusterID() uint64
+	MemberID() uint64
+}
+
+// Observer is httpapi.Observer.
+type Observer interface {
+	Route(name string) func(method string, status int, took time.Duration)
+	Slow()
+	KeyV2(key string)
+}
+
+// Options configure a Handler. Fields without a comment are as in httpapi.Options, but have no defaults.
+type Options struct {
+	Bodies         *wire.Allowance // the memory for all long bodies together
+	BodyBytes      int64           // the length of the longest body
+	KeyBytes       int             // the length of the longest key in a transaction
+	TrustedProxies []netip.Prefix  // may speak for the clients of /v2/self
+
+	CORS     wire.CORS
+	Past     *past.Past
+	Now      func() time.Time
+	Clock    *clock.Clock
+	Observer Observer
+	Slow     time.Duration
+	Tracer   *tracing.Tracer
+}
+
+// Handler serves the routes of the keys API. Any goroutine may use it.
+type Handler struct {
+	Options
+
+	server    Server
+	gate      *gate.Gate
+	clusterID []string // the header's value
+	slow      *slowlog.Log
+	answered  func(method string, status int, took time.Duration)
+}
+
+// New returns the keys API of a member.
+func New(s Server, g *gate.Gate, o Options) *Handler {
+	return &Handler{
+		Options: o, server: s, gate: g, clusterID: []string{wire.HexID(s.ClusterID())},
+		slow: slowlog.New(o.Slow, g.Logger), answered: o.Observer.Route("keys"),
+	}
+}

@@ -1,0 +1,136 @@
+package keysapi
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"go.uber.org/zap"
+
+	"pando/httpapi/internal/wire"
+	"pando/internal/history/traffic"
+	"pando/internal/member/outcome"
+	"pando/slowlog"
+	"pando/store"
+)
+
+// quorumGet is the method that etcd's metrics have for quorum reads.
+const quorumGet = "QGET"
+
+// timingContext is a context with a Timing. It must not be used for a second command: a timeout
+// that passes just as Server.Do returns still reads it, from a goroutine of package context.
+type timingContext struct {
+	context.Context
+	timing outcome.Timing
+}
+
+// Value finds the Timing.
+func (t *timingContext) Value(key any) any {
+	if key == (outcome.TimingKey{}) {
+		return &t.timing
+	}
+	return t.Context.Value(key)
+}
+
+// progress is when a request on the keys API reached which step, for metrics and the log of slow
+// requests.
+type progress struct {
+	raw         bool // the request is for wire.RawRoute
+	omitValues  bool // from the response to a write
+	conditional bool // by a header
+	ttl         ttlStart
+	found       *store.Node // what a GET asks for, if that has been looked up
+	started     time.Time
+	read        time.Duration  // until it was parsed
+	executed    time.Duration  // until the log or the quorum had answered; 0 if neither was asked
+	timing      outcome.Timing // of a write
+	status      int            // 0 for a watch
+	password    time.Duration  // that the check of one took, after read; 0 if it was remembered
+	client      *traffic.Client
+	sent        int64 // bytes of the answer
+}
+
+// user is the name that the client has proved, if any.
+func (p *progress) user() string {
+	if p.client == nil {
+		return ""
+	}
+	return p.client.User
+}
+
+// observe reports an answered request to the observer, and to the log if it was slow.
+func (h *Handler) observe(r *http.Request, p *progress, quorum bool) {
+	p.client.Transferred(requestBytes(r) + int(p.sent))
+	if p.status == 0 {
+		return
+	}
+	method := r.Method
+	if quorum && method == http.MethodGet {
+		method = quorumGet
+	}
+	took := h.Now().Sub(p.started)
+	h.answered(method, p.status, took)
+	if h.Tracer != nil {
+		h.trace(r, p, took)
+	}
+	h.logIfSlow(r, p, took)
+}
+
+func (h *Handler) logIfSlow(r *http.Request, p *progress, took time.Duration) {
+	if h.slow.Is(took) {
+		h.Observer.Slow()
+		h.slow.Write(func() []zap.Field { return slowRequest(r, p, took) })
+	}
+}
+
+// slowRequest says where the time went.
+func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
+	fields := []zap.Field{
+		zap.String("method", r.Method), zap.String("path", r.URL.Path[:min(len(r.URL.Path), slowlog.MaxName)]),
+		zap.String("remote", r.RemoteAddr), zap.Int("status", p.status),
+		zap.Duration("took", took), zap.Duration("request", p.read),
+	}
+	if p.client != nil && p.client.User != "" {
+		fields = append(fields, zap.String("user", p.client.User))
+	}
+	if p.password > 0 {
+		fields = append(fields, zap.Duration("password", p.password))
+	}
+	if p.timing != (outcome.Timing{}) {
+		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync+network", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
+	} else if p.status >= http.StatusInternalServerError {
+		fields = append(fields, slowlog.Unanswered())
+	}
+	if p.executed > 0 {
+		fields = append(fields, zap.Duration("log", p.executed-p.read-p.password))
+	}
+	return append(fields, zap.Duration("encode", took-max(p.read+p.password, p.executed)))
+}
+
+// trace sends the span of a request, with the same stages as the line about a slow request.
+func (h *Handler) trace(r *http.Request, p *progress, took time.Duration) {
+	route := wire.KeysRoute
+	if p.raw {
+		route = wire.RawRoute
+	}
+	span := wire.StartSpan(h.Tracer, r, route, p.started)
+	if span == nil {
+		return
+	}
+	span.Stage("request", 0, p.read)
+	admitted := p.read + p.password
+	if p.password > 0 {
+		span.Stage("password", p.read, admitted)
+	}
+	if p.executed > 0 {
+		span.Stage("log", admitted, p.executed)
+	}
+	if t := p.timing; t != (outcome.Timing{}) {
+		span.WriteStages(t.Queue, t.Commit, t.Apply, p.executed)
+	}
+	span.Stage("encode", max(admitted, p.executed), took)
+	wire.EndSpan(span, r, route, p.status, took)
+}
+
+// requestBytes is about how long a request is without its header fields.
+func requestBytes(r *http.Request) int { return len(r.RequestURI) + int(max(r.ContentLength, 0)) }

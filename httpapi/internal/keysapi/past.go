@@ -1,0 +1,340 @@
+package keysapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"pando/httpapi/internal/gate"
+	"pando/httpapi/internal/parse"
+	"pando/httpapi/internal/wire"
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
+	"pando/internal/history/past"
+	"pando/internal/host/duration"
+	"pando/store"
+)
+
+// The past has routes of its own. A server that does not know them answers 404, whereas it would
+// ignore a parameter and show its present.
+const pastKeysRoute = "/v2/past/keys"
+
+// moment is when a request wants to look. At most one field is set; without any it is now.
+type moment struct {
+	index, revision *uint64
+	time            time.Time
+}
+
+// clockSlack is how far a client's clock may be ahead.
+const clockSlack = 5 * time.Second
+
+func momentOf(query url.Values, now time.Time) (m moment, err error) {
+	given := 0
+	for _, name := range []string{"index", "revision", "time", "ago"} {
+		text := query.Get(name)
+		if !query.Has(name) {
+			continue
+		}
+		var n uint64
+		var ago time.Duration
+		switch given += len(query[name]); name {
+		case "index":
+			n, err = strconv.ParseUint(text, 10, 64)
+			m.index = &n
+		case "revision":
+			n, err = strconv.ParseUint(text, 10, 63)
+			m.revision = &n
+		case "time":
+			m.time, err = time.Parse(time.RFC3339Nano, strings.ReplaceAll(text, " ", "+"))
+		case "ago":
+			ago, err = duration.Parse(text, duration.NoUnit)
+			m.time = now.Add(-ago)
+		}
+		switch {
+		case err != nil || m == moment{}:
+			return m, store.NewError(store.CodeInvalidField, `invalid value for "`+name+`"`, 0)
+		case given > 1:
+			return m, store.NewError(store.CodeInvalidField, `give only one of "index", "revision", "time" and "ago"`, 0)
+		case m.time.After(now.Add(clockSlack)):
+			cause := "that time is in the future: it is " + now.UTC().Format(time.RFC3339)
+			return m, store.NewError(store.CodeInvalidField, cause, 0)
+		}
+	}
+	return m, nil
+}
+
+// ServeMoment says which index and revision were current at a time, and how far the past reaches.
+func (h *Handler) ServeMoment(w http.ResponseWriter, r *http.Request) {
+	var answer struct {
+		past.Moment
+		Oldest     past.Moment `json:"oldest"`
+		Shared     bool        `json:"shared,omitempty"`
+		EverShared bool        `json:"everShared,omitempty"`
+	}
+	query := r.URL.Query()
+	m, err := momentOf(query, h.Now())
+	if err == nil && (m.index != nil || m.revision != nil) {
+		err = store.NewError(store.CodeInvalidField, `this route takes "time" or "ago"`, 0)
+	}
+	if err == nil {
+		err = h.server.WaitReady(r.Context())
+	}
+	if err == nil && m.time.IsZero() {
+		answer.Moment, _ = h.Past.Local(h.Now())
+	} else if err == nil {
+		answer.Moment, err = h.Past.When(r.Context(), m.time)
+	}
+	if err != nil {
+		h.fail(w, r, h.pastFailure(w, err))
+		return
+	}
+	answer.Oldest = h.Past.Oldest()
+	if query.Has("dir") {
+		answer.Shared = h.gate.Guard.Now().ClassOfPath(path.Clean("/"+query.Get("dir")), true) == access.Shared
+		answer.EverShared = h.Past.EverShared()
+	}
+	wire.WriteJSON(w, http.StatusOK, answer)
+}
+
+// ServePastKeys answers a GET of the keys API from an earlier state.
+func (h *Handler) ServePastKeys(w http.ResponseWriter, r *http.Request) {
+	r = r.Clone(r.Context()) // roles are matched against the path
+	r.URL.Path = wire.KeysRoute + strings.TrimPrefix(r.URL.Path, pastKeysRoute)
+	if err := h.readPast(w, r); err != nil {
+		h.fail(w, r, h.pastFailure(w, err))
+	}
+}
+
+func (h *Handler) readPast(w http.ResponseWriter, r *http.Request) error {
+	key, _ := wire.KeyFromPath(r.URL.Path)
+	c, refused := parse.Command(r.Method, key, r.URL.RawQuery, &parse.Form{}, h.Now())
+	if refused != nil {
+		return refused
+	}
+	a, refused := additionsOf(r, &c)
+	if refused != nil {
+		return refused
+	}
+	if c.Wait {
+		return store.NewError(store.CodeInvalidField, "the past cannot be watched", 0)
+	}
+	m, err := momentOf(r.URL.Query(), h.Now())
+	var p progress
+	if err == nil {
+		_, err = h.authorizeAndCount(w, r, &c, a, &p)
+	}
+	if err != nil {
+		return err
+	}
+	present, err := h.resolve(r, &m, c.Quorum, p.user())
+	if err != nil {
+		return err
+	}
+	if present == nil {
+		return h.readReplayed(w, r, &c, a, m, p.user())
+	}
+	if _, missing := present.Lookup(c.Path); missing == nil {
+		long, end, err := h.beginLong(w, r, &c, a, present, p.user())
+		if err != nil {
+			return err
+		}
+		defer end()
+		w = long
+	}
+	return h.writePast(w, r, &c, a, h.Past.Present(present))
+}
+
+// resolve turns a time into an index. It returns a View if the moment is the present. A member that
+// is behind catches up first.
+func (h *Handler) resolve(r *http.Request, m *moment, quorum bool, user string) (*store.View, error) {
+	if !m.time.IsZero() {
+		then, err := h.when(r, m.time, user)
+		if err != nil {
+			return nil, err
+		}
+		m.index = &then.Index
+	}
+	if quorum || m.revision != nil || m.index != nil && *m.index > h.server.View().Index {
+		if err := h.server.ReadBarrier(r.Context()); err != nil {
+			return nil, err
+		}
+	}
+	switch v := h.server.View(); {
+	case m.revision != nil:
+	case m.index == nil || *m.index == v.Index:
+		return v, nil
+	case *m.index > v.Index:
+		cause := fmt.Sprintf("index %d is in the future: the cluster is at %d", *m.index, v.Index)
+		return nil, store.NewError(store.CodeInvalidField, cause, v.Index)
+	}
+	return nil, nil
+}
+
+func (h *Handler) when(r *http.Request, at time.Time, user string) (past.Moment, error) {
+	leave, err := h.gate.Enter(r, access.Moment, user)
+	if err != nil {
+		return past.Moment{}, err
+	}
+	defer leave()
+	return h.Past.When(r.Context(), at)
+}
+
+// readReplayed answers from a replay. Once the answer begins, the request has no place any more, and
+// is charged only for the node that it shows.
+func (h *Handler) readReplayed(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, m moment, user string) error {
+	leave, err := h.gate.Enter(r, access.Replay, user)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	account := h.gate.Budget.Account(r.Context())
+	hold := &budget.Hold{Account: account}
+	defer hold.Close()
+	var state *past.State
+	if scope := (past.Scope{Key: wire.ClientKey(c.Path), Recursive: c.Recursive}); m.revision != nil {
+		state, err = h.Past.AtRevision(r.Context(), hold, scope, *m.revision)
+	} else {
+		state, err = h.Past.AtIndex(r.Context(), hold, scope, *m.index)
+	}
+	if err != nil {
+		return err
+	}
+	var shown int64
+	if n, missing := state.View.Lookup(c.Path); missing == nil {
+		shown = memoryOf(n)
+	}
+	begin := sync.OnceFunc(func() {
+		hold.Keep(shown)
+		leave()
+	})
+	account.Await(shown)
+	defer account.Await(-shown)
+	return h.writePast(gate.LeaveOnWrite(chargedWriter{w, account}, begin), r, c, a, state)
+}
+
+// authorizePast decides once more, by today's rights: they may have changed during the replay. What
+// was shared then is guarded as what is shared now.
+func (h *Handler) authorizePast(r *http.Request, c *store.Command, a *additions, then *store.View) error {
+	_, err := h.gate.Authorize(access.WithV2, func(v *store.View, now access.State) error {
+		asked := claimOf(gate.CredentialsOf(r), r, c, a)
+		if err := asked.check(r.Context(), h.gate.Guard, v, now); err != nil {
+			return err
+		}
+		key := wire.ClientKey(c.Path)
+		wasShared := access.Shares(then.RecordedShares()).ClassOfPath(key, asked.subtree) == access.Shared
+		if wasShared || then.Index < now.ClosedInV2(key, asked.subtree) {
+			return h.gate.Guard.Allow(r.Context(), v, now.Need(access.V2, access.Shared), asked.who, asked.want)
+		}
+		return nil
+	})
+	return err
+}
+
+// pastFacts is the field "past" of an answer: what an undo has to know besides the nodes.
+type pastFacts struct {
+	Index        uint64    `json:"index"`
+	Time         time.Time `json:"time,omitzero"`
+	ExpiresAbove bool      `json:"expiresAbove,omitempty"`
+	Shares       []string  `json:"shares,omitempty"`
+	Timed        []string  `json:"timed,omitempty"` // shared keys that expire, although their nodes do not say so
+}
+
+func (h *Handler) factsOf(ctx context.Context, s *past.State, c *store.Command, a *additions) (pastFacts, error) {
+	key := wire.ClientKey(c.Path)
+	facts := pastFacts{Index: s.View.Index, Time: s.Time.UTC(), ExpiresAbove: s.ExpiresAbove(key)}
+	if !c.Recursive { // the client need not have the right to the names below
+		return facts, nil
+	}
+	leased, err := h.Past.Leased(ctx, s, key)
+	facts.Timed = shownTo(a, key, append(leased, s.Expiring(key)...))
+	facts.Shares = shownTo(a, key, past.SharesAt(s.View, key))
+	return facts, err
+}
+
+// writePast answers as read does, and adds the facts. They count for a missing key, too.
+func (h *Handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, s *past.State) error {
+	a = cmp.Or(a, &additions{})
+	n, missing := s.View.Lookup(c.Path)
+	tagged := a.tag && missing == nil && n.Dir()
+	if err := h.authorizePast(r, &store.Command{Path: c.Path, Recursive: c.Recursive || tagged}, a, s.View); err != nil {
+		return err
+	}
+	facts, err := h.factsOf(r.Context(), s, c, a)
+	if err != nil {
+		return err
+	}
+	h.setHeaders(w, s.View.Index, h.server.View())
+	if missing != nil {
+		wire.WriteJSON(w, missing.Status(), map[string]any{
+			"errorCode": missing.Code, "message": missing.Message, "cause": wire.ClientKey(missing.Cause),
+			"index": missing.Index, "past": facts,
+		})
+		return nil
+	}
+	enc := newEncoder(w)
+	defer enc.free()
+	enc.exact, enc.now = a.exact, s.Time.Add(-h.Clock.Ahead()) // the past is dated by the host's clock
+	if s.Time.IsZero() {
+		enc.now = h.agreedNow()
+	}
+	if tagged {
+		enc.tag = n.Tag()
+	}
+	text, _ := json.Marshal(facts) // numbers, strings and a time of this era
+	enc.raw(`{"action":"get","past":` + string(text) + `,"node":{`)
+	enc.topNode(n, wire.ClientKey(c.Path), c.Recursive, a)
+	enc.raw("}\n")
+	enc.end()
+	return nil
+}
+
+// shownTo leaves out the hidden names below a key, unless they were asked for.
+func shownTo(a *additions, key string, keys []string) (shown []string) {
+	for _, k := range keys {
+		if a.hidden || !strings.Contains(strings.TrimPrefix(k, key), "/_") {
+			shown = append(shown, k)
+		}
+	}
+	return shown
+}
+
+// pastFailure gives an error of package past the form that fail knows.
+func (h *Handler) pastFailure(w http.ResponseWriter, err error) error {
+	var beyond *past.BeyondReach
+	var refusal *budget.Refusal
+	switch {
+	case errors.As(err, &beyond):
+		cause, v := beyond.Error(), h.server.View()
+		if self, _ := v.Member(h.server.MemberID()); len(v.Members()) > 1 {
+			cause += ", on the member " + self.Name + "; each member keeps its own"
+		}
+		return store.NewError(store.CodeIndexCleared, cause, beyond.Oldest.Index)
+	case errors.As(err, &refusal):
+		return wire.OverBudget(w, refusal, refusal.Error())
+	}
+	return err
+}
+
+// chargedWriter is an answer whose memory is charged. It tells the budget whether its client reads.
+type chargedWriter struct {
+	http.ResponseWriter
+	account *budget.Account
+}
+
+// Write implements http.ResponseWriter.
+func (w chargedWriter) Write(p []byte) (int, error) {
+	defer w.account.Moved(len(p))
+	return w.ResponseWriter.Write(p)
+}
+
+// Unwrap lets http.ResponseController through.
+func (w chargedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

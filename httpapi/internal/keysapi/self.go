@@ -1,0 +1,305 @@
+package keysapi
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"mime"
+	"net/http"
+	"net/netip"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pando/auth"
+	"pando/eventhistory"
+	"pando/httpapi/internal/parse"
+	"pando/httpapi/internal/wire"
+	"pando/store"
+	"pando/tree"
+)
+
+const (
+	selfRoute = "/v2/self"
+	// selfPrefix has what belongs to whom: ADDRESS/NAME or NETWORK/BITS/NAME, each with the key of a directory or file as
+	// its value.
+	selfPrefix = wire.KeysPrefix + "/_self"
+)
+
+// self is a client as the mapping sees it.
+type self struct {
+	ip    netip.Addr
+	names map[string]string // NAME → its key, clean
+	asked string            // the NAME in the request; "" for all names
+	from  uint64            // the index from which a watch shows events of those keys
+}
+
+// ServeSelf answers as the keys API does for the keys that are mapped to the client's address. Keys begin with the NAME there.
+func (h *Handler) ServeSelf(w http.ResponseWriter, r *http.Request) {
+	p := progress{started: h.Now(), client: h.gate.Count(r, "")}
+	if err := h.answerSelf(w, r, &p); err != nil {
+		h.gate.RecordRefusal(r, p.client, nil, err)
+		h.fail(w, r, err)
+	}
+	p.client.Transferred(requestBytes(r) + int(p.sent))
+}
+
+func (h *Handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress) error {
+	asked := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, selfRoute), "/")
+	c, refused := parse.Command(r.Method, asked, r.URL.RawQuery, &parse.Form{}, p.started)
+	if refused != nil {
+		return refused
+	}
+	a, refused := additionsOf(r, &c)
+	if refused != nil {
+		return refused
+	}
+	if err := h.server.WaitReady(wire.DetachedContext(r)); err != nil {
+		return err
+	}
+	if c.Quorum {
+		if err := h.server.ReadBarrier(wire.DetachedContext(r)); err != nil {
+			return err
+		}
+	}
+	v := h.server.View()
+	who := whoIs(v, originOf(r, h.TrustedProxies))
+	name, below, _ := strings.Cut(strings.TrimPrefix(asked, "/"), "/")
+	if _, mapped := who.names[name]; name != "" && !mapped {
+		return store.NewError(store.CodeKeyNotFound, wire.KeysPrefix+"/"+name, v.Index)
+	}
+	who.asked = name
+	asText := prefersText(r)
+	// An address is no login, so it gives no right to shared keys that v3 protects.
+	if now := h.gate.Guard.At(v); name == "" {
+		maps.DeleteFunc(who.names, func(_, key string) bool { return now.HidesFromV2(key, true) })
+	} else if now.HidesFromV2(path.Join(who.names[name], below), c.Recursive || asText) {
+		return auth.ErrDenied
+	}
+	if a == nil {
+		a = &additions{}
+	}
+	a.hidden, a.only, a.self = false, nil, who
+	switch {
+	case c.Wait:
+		a.only = who.targets(name, below, c.Recursive)
+		// The watcher must see each change of the mapping after v, whatever index the client asks for.
+		who.from = cmp.Or(c.Since, v.Index+1)
+		c.Since = min(who.from, v.Index+1)
+		return h.watch(w, r, &c, a, nil, p.client)
+	case asText:
+		pinned, release := h.gate.Pin(w, r, v, "/", memoryOf(v.Root()))
+		defer release()
+		return h.tellSelf(pinned, v, who, name, below)
+	}
+	c.Path = path.Join(wire.KeysPrefix, who.names[name], below)
+	err := h.read(w, r, &c, a, v, p)
+	if missing, ok := err.(*store.Error); ok {
+		return store.NewError(missing.Code, who.shown(missing.Cause), missing.Index)
+	}
+	return err
+}
+
+// prefersText reports whether Accept ranks plain text above JSON. In a tie, the earlier type wins.
+func prefersText(r *http.Request) (text bool) {
+	best := 0.0
+	for offer := range strings.SplitSeq(r.Header.Get("Accept"), ",") {
+		kind, parameters, _ := mime.ParseMediaType(offer)
+		quality, _ := strconv.ParseFloat(cmp.Or(parameters["q"], "1"), 64) // an unreadable offer is ignored
+		if quality > best && (kind == "text/plain" || kind == "application/json") {
+			best, text = quality, kind == "text/plain"
+		}
+	}
+	return text
+}
+
+// originOf is the address that a request is from. A proxy that is trusted speaks for others: the last address in its list that is no
+// such proxy counts.
+func originOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
+	ip, _ := netip.ParseAddr(wire.ClientAddress(r)) // the zero address has nothing
+	ip = ip.Unmap()
+	forwarded := strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")
+	for _, text := range slices.Backward(forwarded) {
+		if !slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(ip) }) {
+			break
+		}
+		before, err := netip.ParseAddr(strings.TrimSpace(text))
+		if err != nil {
+			break
+		}
+		ip = before.Unmap()
+	}
+	return ip
+}
+
+// whoIs reads the mapping for an address. For each NAME the address itself comes before networks, and a small network before a large one.
+func whoIs(v *store.View, ip netip.Addr) *self {
+	who := &self{ip: ip, names: map[string]string{}}
+	add := func(dir string) {
+		n, err := v.Lookup(dir)
+		if err != nil {
+			return
+		}
+		for child := range n.Children() {
+			if _, known := who.names[child.Name()]; !known && !child.Dir() {
+				who.names[child.Name()] = path.Clean("/" + strings.TrimSpace(child.Value()))
+			}
+		}
+	}
+	if !ip.IsValid() {
+		return who
+	}
+	add(selfPrefix + "/" + ip.String())
+	for bits := ip.BitLen(); bits >= 0; bits-- {
+		network, _ := ip.Prefix(bits) // which is within the length
+		add(fmt.Sprintf("%s/%s/%d", selfPrefix, network.Addr(), bits))
+	}
+	return who
+}
+
+// targets are what a watch is for: the keys, and the mapping, which others' changes are kept out of by concerns.
+func (s *self) targets(name, below string, recursive bool) []eventhistory.Target {
+	all := []eventhistory.Target{{Path: selfPrefix, Recursive: true}}
+	for mapped, key := range s.names {
+		if name == "" || name == mapped {
+			all = append(all, eventhistory.Target{Path: path.Join(wire.KeysPrefix, key, below), Recursive: recursive || name == ""})
+		}
+	}
+	return all
+}
+
+// concerns reports whether an event of one of the targets is for this client. changed says that it is another mapping.
+func (s *self) concerns(e *eventhistory.Event) (concerned, changed bool) {
+	rest, mapping := strings.CutPrefix(e.Node.Key, selfPrefix)
+	if !mapping || rest != "" && rest[0] != '/' {
+		return e.Index() >= s.from, false
+	}
+	parts := strings.Split(strings.TrimPrefix(rest, "/"), "/")
+	ip, err := netip.ParseAddr(parts[0])
+	if err != nil {
+		return rest == "", rest == "" // all of it was removed
+	}
+	if ip.Unmap() == s.ip {
+		return true, true
+	}
+	if len(parts) < 2 {
+		return e.Node.Dir, e.Node.Dir // all networks that begin there
+	}
+	bits, err := strconv.Atoi(parts[1])
+	network, invalid := ip.Prefix(bits)
+	return err == nil && invalid == nil && network.Contains(s.ip), true
+}
+
+// shown turns a path in the store into the path that this client sees. Both begin with wire.KeysPrefix.
+// The client does not learn where its keys are, so a directory above them appears as the name itself.
+func (s *self) shown(storePath string) string {
+	key, name := cmp.Or(wire.ClientKey(storePath), "/"), s.asked
+	if name == "" {
+		name = s.closestName(key)
+	}
+	if name == "" || !withinPath(key, s.names[name]) {
+		return wire.KeysPrefix + "/" + name
+	}
+	return path.Join(wire.KeysPrefix, name, strings.TrimPrefix(key, s.names[name]))
+}
+
+// closestName returns the NAME of the deepest mapping that contains key, or "". In a tie, the name
+// that sorts first wins.
+func (s *self) closestName(key string) (closest string) {
+	for _, name := range slices.Sorted(maps.Keys(s.names)) {
+		dir := s.names[name]
+		if withinPath(key, dir) && len(dir) > len(s.names[closest]) {
+			closest = name
+		}
+	}
+	return closest
+}
+
+// sorted are the NAMEs that lead to something.
+func (s *self) sorted(v *store.View) (names []string, nodes []*store.Node) {
+	for _, name := range slices.Sorted(maps.Keys(s.names)) {
+		if n, err := v.Lookup(path.Join(wire.KeysPrefix, s.names[name])); err == nil {
+			names, nodes = append(names, name), append(nodes, n)
+		}
+	}
+	return names, nodes
+}
+
+// root makes up a directory with a child for each NAME. Its children are stand-ins, because a
+// renamed node would be a copy of the value.
+func (s *self) root(v *store.View) (*store.Node, standIns) {
+	dir, mapped := tree.NewDraft(), standIns{}
+	names, nodes := s.sorted(v)
+	for i, name := range names {
+		child := tree.NewFile(name, "", tree.Attr{})
+		dir.Add(child)
+		mapped[child] = nodes[i]
+	}
+	return dir.Finish("", tree.Attr{}), mapped
+}
+
+// tellSelf answers with a line for each key, KEY<TAB>VALUE, for shell scripts.
+func (h *Handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, name, below string) error {
+	names, nodes := who.sorted(v)
+	if name != "" {
+		i := slices.Index(names, name)
+		reached := -1
+		if i >= 0 {
+			nodes[0], reached = nodes[i].Lookup("/" + below)
+		}
+		if names = []string{path.Join(name, below)}; below != "" && reached <= len(below) || i < 0 {
+			return store.NewError(store.CodeKeyNotFound, wire.KeysPrefix+"/"+names[0], v.Index)
+		}
+	}
+	h.setHeaders(w, v.Index, v)
+	w.Header()["Content-Type"] = wire.TypeText
+	enc := newEncoder(w)
+	defer enc.free()
+	for i, name := range names {
+		enc.path = append(enc.path[:0], "/"+name...)
+		enc.lines(nodes[i])
+	}
+	enc.end()
+	return nil
+}
+
+// oneLine keeps a value within its line.
+var oneLine = strings.NewReplacer("\\", `\\`, "\n", `\n`, "\t", `\t`)
+
+// lines appends the files at and below a node, whose key is in e.path without escapes.
+func (e *encoder) lines(n *store.Node) {
+	above := len(e.path)
+	if !n.Dir() {
+		e.raw(string(e.path) + "\t" + oneLine.Replace(n.Value()) + "\n")
+		e.spill()
+		return
+	}
+	for child := range n.Children() {
+		if !child.Hidden() && e.err == nil {
+			e.path = append(append(e.path[:above], '/'), child.Name()...)
+			e.lines(child)
+		}
+	}
+}
+
+// event is one of the tree as this client sees it. Of a mapping that has changed it learns the NAME: it has to read again.
+func (s *self) event(e *eventhistory.Event) *eventhistory.Event {
+	if _, changed := s.concerns(e); changed {
+		name := path.Base(e.Node.Key)
+		if e.Node.Dir || e.PrevNode != nil && e.PrevNode.Dir {
+			name = ""
+		}
+		return &eventhistory.Event{Action: e.Action, Node: eventhistory.Node{
+			Key: wire.KeysPrefix + "/" + name, ModifiedIndex: e.Node.ModifiedIndex, CreatedIndex: e.Node.CreatedIndex,
+		}}
+	}
+	seen := &eventhistory.Event{Action: e.Action, Node: e.Node}
+	seen.Node.Key = s.shown(e.Node.Key)
+	if e.PrevNode != nil {
+		before := *e.PrevNode
+		before.Key = seen.Node.Key
+		seen.PrevNode = &before
+	}
+	return seen
+}

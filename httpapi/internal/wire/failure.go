@@ -1,0 +1,81 @@
+package wire
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"pando/eventhistory"
+	"pando/internal/guard/budget"
+	"pando/internal/member/outcome"
+	"pando/store"
+)
+
+// Clients compare these causes of errors with etcd's.
+const (
+	CauseTooMany     = "etcdserver: too many requests"
+	CauseCredentials = "Insufficient credentials"
+)
+
+// Failure is v2's error 300. It is released as httpapi.Failure, which documents the fields.
+type Failure struct {
+	Status int
+	Cause  string
+}
+
+func (f *Failure) Error() string { return f.Cause }
+
+// MemberError is a refused change of the membership. It is released as httpapi.MemberError.
+type MemberError struct {
+	Status  int
+	Message string
+}
+
+func (e *MemberError) Error() string { return e.Message }
+
+// NoSuchMember returns the error for an unknown member ID.
+func NoSuchMember(id string) *MemberError {
+	return &MemberError{http.StatusNotFound, "No such member: " + id}
+}
+
+// FailureOf returns the Failure that err is or stands for, and nil if there is none.
+func FailureOf(err error) *Failure {
+	e, ok := errors.AsType[*outcome.Error](err)
+	if !ok {
+		failure, _ := errors.AsType[*Failure](err)
+		return failure
+	}
+	switch e.Kind {
+	case outcome.InDoubt, outcome.TooFewStarted:
+		return &Failure{http.StatusInternalServerError, e.Error()}
+	case outcome.Unavailable, outcome.Busy, outcome.DiskFull, outcome.NotCapable:
+		return &Failure{http.StatusServiceUnavailable, e.Error()}
+	case outcome.TooLarge:
+		return &Failure{http.StatusRequestEntityTooLarge, e.Error()}
+	case outcome.Invalid:
+		return &Failure{http.StatusBadRequest, e.Error()}
+	case outcome.UnknownMember:
+		return &Failure{http.StatusNotFound, e.Error()}
+	case outcome.RemovedMember:
+		return &Failure{http.StatusGone, e.Error()}
+	}
+	return &Failure{http.StatusConflict, e.Error()}
+}
+
+// MustCutConnection reports whether the server stops or the client has gone away.
+func MustCutConnection(err error) bool {
+	return errors.Is(err, outcome.ErrStopped) || errors.Is(err, context.Canceled) ||
+		errors.Is(err, eventhistory.ErrStopped) || errors.Is(err, eventhistory.ErrCleared)
+}
+
+// OverBudget is the failure for a refusal. Clients compare the cause, so a header names the flag.
+func OverBudget(w http.ResponseWriter, r *budget.Refusal, cause string) error {
+	w.Header().Set("X-Pando-Limit", r.Flag)
+	return &Failure{Status: http.StatusServiceUnavailable, Cause: cause}
+}
+
+// InvalidField returns v2's error 209 with a formatted cause.
+func InvalidField(format string, args ...any) error {
+	return store.NewError(store.CodeInvalidField, fmt.Sprintf(format, args...), 0)
+}

@@ -1,9 +1,0 @@
-package httpapi
-
-// AddedParameters returns the names of the parameters that etcd does not have.
-func AddedParameters() (names []string) {
-	for _, p := range addedParameters {
-		names = append(names, p.name)
-	}
-	return names
-}
