@@ -41,6 +41,7 @@ type Conn struct {
 	Reader *bufio.Reader
 }
 
+// Dial opens a connection, which is closed when the test ends.
 func Dial(t testing.TB, addr string) *Conn {
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -53,11 +54,13 @@ func Dial(t testing.TB, addr string) *Conn {
 // Patient is a connection on which something has to move within a minute, however long all of it takes.
 type Patient struct{ *net.TCPConn }
 
+// Read implements io.Reader.
 func (p Patient) Read(b []byte) (int, error) {
 	_ = p.SetReadDeadline(time.Now().Add(time.Minute)) // a closed one says so below
 	return p.TCPConn.Read(b)
 }
 
+// Write implements io.Writer.
 func (p Patient) Write(b []byte) (int, error) {
 	_ = p.SetWriteDeadline(time.Now().Add(time.Minute))
 	return p.TCPConn.Write(b)
@@ -65,6 +68,7 @@ func (p Patient) Write(b []byte) (int, error) {
 
 func newConn(t testing.TB, c net.Conn) *Conn { return &Conn{c, t, bufio.NewReader(c)} }
 
+// Send writes bytes to the server.
 func (c *Conn) Send(s string) {
 	c.t.Helper()
 	if _, err := io.WriteString(c, s); err != nil {
@@ -79,6 +83,7 @@ func (c *Conn) Get(target string) *http.Response {
 	return c.Answer(http.MethodGet)
 }
 
+// Answer reads the head of the response to a request with that method.
 func (c *Conn) Answer(method string) *http.Response {
 	c.t.Helper()
 	resp, err := http.ReadResponse(c.Reader, &http.Request{Method: method})
@@ -115,7 +120,7 @@ func WithPatience(t *testing.T, test func(t *testing.T, g *Rig, dial func() *Con
 	})
 }
 
-// ListenInMemory is listen for connections without a network, and so without buffers.
+// ListenInMemory is Listen for connections without a network, and so without buffers.
 func (g *Rig) ListenInMemory(t *testing.T) (dial func() *Conn) {
 	p := &pipes{make(chan net.Conn), make(chan struct{})}
 	serveOn(t, p, httpapi.NewHTTPServer(g.Handler, nil, httpapi.DefaultLimits()))

@@ -9,13 +9,14 @@ import (
 	"pando/store"
 )
 
-// Observer writes down what an Observer is told.
+// Observer writes down what it is told.
 type Observer struct {
 	mu           sync.Mutex
 	Told         []string
 	SlowRequests int
 }
 
+// Route implements httpapi.Observer.
 func (o *Observer) Route(name string) func(string, int, time.Duration) {
 	return func(method string, status int, took time.Duration) {
 		o.mu.Lock()
@@ -24,8 +25,10 @@ func (o *Observer) Route(name string) func(string, int, time.Duration) {
 	}
 }
 
+// KeyV2 implements httpapi.Observer.
 func (o *Observer) KeyV2(string) {}
 
+// Slow implements httpapi.Observer.
 func (o *Observer) Slow() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -39,14 +42,19 @@ type Statistics struct {
 	EachFollower   peerstats.Follower
 }
 
+// Started implements httpapi.Statistics.
 func (k *Statistics) Started() time.Time { return Time }
 
+// LeaderSince implements httpapi.Statistics.
 func (k *Statistics) LeaderSince() time.Time { return Time }
 
+// Appends implements httpapi.Statistics.
 func (k *Statistics) Appends() (peerstats.Traffic, peerstats.Traffic) {
 	return k.sent, k.Received
 }
 
+// Follower implements httpapi.Statistics.
 func (k *Statistics) Follower(uint64) peerstats.Follower { return k.EachFollower }
 
+// Operations implements httpapi.Statistics.
 func (k *Statistics) Operations() store.Stats { return k.Store.Stats() }

@@ -28,14 +28,15 @@ type Member struct {
 	LeaderID  uint64
 	IsCrowded bool
 	Sick      bool
-	others    []string
 
 	Refusal error    // of a change of the membership
 	Changes []string // of the membership
 }
 
+// Time is when the clock of a Rig stands still.
 var Time = time.Date(2026, 11, 24, 12, 0, 0, 500_000_000, time.UTC)
 
+// Now returns Time.
 func Now() time.Time { return Time }
 
 // NewMember returns a member as a fresh cluster of one has it: the next write gets index 4.
@@ -53,6 +54,7 @@ func NewMember(t testing.TB, o store.Options) *Member {
 	return s
 }
 
+// Do implements httpapi.Server.
 func (s *Member) Do(_ context.Context, c store.Command) (store.Result, error) {
 	if s.Fail != nil {
 		return store.Result{}, s.Fail
@@ -71,6 +73,7 @@ func (s *Member) Do(_ context.Context, c store.Command) (store.Result, error) {
 	return r, nil
 }
 
+// DoThen implements httpapi.Server.
 func (s *Member) DoThen(c store.Command, then func(store.Result, httpapi.Timing, error)) error {
 	r, err := s.Do(context.Background(), c)
 	if err == nil {
@@ -79,8 +82,10 @@ func (s *Member) DoThen(c store.Command, then func(store.Result, httpapi.Timing,
 	return err
 }
 
+// Crowded implements httpapi.Server.
 func (s *Member) Crowded() bool { return s.IsCrowded }
 
+// ReadBarrier implements httpapi.Server.
 func (s *Member) ReadBarrier(context.Context) error {
 	if barrier := s.Barrier; barrier != nil {
 		s.Barrier = nil
@@ -97,28 +102,45 @@ func (s *Member) Expire(t *testing.T, at time.Time) {
 	}
 }
 
+// WaitReady implements httpapi.Server.
 func (s *Member) WaitReady(context.Context) error { return s.NotReady }
-func (s *Member) View() *store.View               { return s.Store.View() }
-func (s *Member) ClusterID() uint64               { return 0xabc }
-func (s *Member) MemberID() uint64                { return 0xc1 }
-func (s *Member) Leader() uint64                  { return s.LeaderID }
-func (s *Member) Healthy() bool                   { return !s.Sick }
-func (s *Member) NotPando() []string              { return s.others }
 
+// View implements httpapi.Server.
+func (s *Member) View() *store.View { return s.Store.View() }
+
+// ClusterID implements httpapi.Server.
+func (s *Member) ClusterID() uint64 { return 0xabc }
+
+// MemberID implements httpapi.Server.
+func (s *Member) MemberID() uint64 { return 0xc1 }
+
+// Leader implements httpapi.Server.
+func (s *Member) Leader() uint64 { return s.LeaderID }
+
+// Healthy implements httpapi.Server.
+func (s *Member) Healthy() bool { return !s.Sick }
+
+// NotPando implements httpapi.Server.
+func (s *Member) NotPando() []string { return nil }
+
+// Watch implements httpapi.Server.
 func (s *Member) Watch(targets []eventhistory.Target, stream bool, waitIndex uint64, wake func()) (*eventhistory.Watcher, error) {
 	return s.Store.Watch(targets, stream, waitIndex, wake)
 }
 
+// AddMember only notes the change.
 func (s *Member) AddMember(_ context.Context, urls []string) (store.Member, error) {
 	s.Changes = append(s.Changes, fmt.Sprint("add ", urls))
 	return store.Member{ID: 0xbeef, PeerURLs: urls}, s.Refusal
 }
 
+// UpdateMember only notes the change.
 func (s *Member) UpdateMember(_ context.Context, id uint64, urls []string) error {
 	s.Changes = append(s.Changes, fmt.Sprintf("update %x %v", id, urls))
 	return s.Refusal
 }
 
+// RemoveMember only notes the change.
 func (s *Member) RemoveMember(_ context.Context, id uint64) error {
 	s.Changes = append(s.Changes, fmt.Sprintf("remove %x", id))
 	return s.Refusal
@@ -139,8 +161,10 @@ func (s *Member) Batch(commands ...store.Command) {
 // Transacting is a lone member with transactions, which pass through their encoding.
 type Transacting struct{ *Member }
 
+// MaxTxnOps implements txn.Transactor.
 func (Transacting) MaxTxnOps() int { return 8 }
 
+// Transact implements txn.Transactor.
 func (s Transacting) Transact(_ context.Context, ops txn.Ops) (txn.Result, error) {
 	_, ops, err := txn.Unmarshal(ops.Marshal(1))
 	s.index++

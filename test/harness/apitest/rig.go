@@ -25,6 +25,7 @@ type Rig struct {
 	Users   *auth.Service // set by NewRig
 }
 
+// NewRig returns a client port over a new Member. By default, its clock stands still.
 func NewRig(t testing.TB, o httpapi.Options) *Rig {
 	if o.Now == nil {
 		o.Now = Now
@@ -37,6 +38,7 @@ func NewRig(t testing.TB, o httpapi.Options) *Rig {
 	return &Rig{Member: s, Handler: httpapi.New(s, o), Users: o.Auth}
 }
 
+// NewTxnRig returns a Rig that also serves transactions.
 func NewTxnRig(t testing.TB) *Rig {
 	s := NewMember(t, store.Options{Now: Now})
 	return &Rig{Member: s, Handler: httpapi.New(Transacting{Member: s}, httpapi.Options{Now: Now})}
@@ -60,6 +62,7 @@ func NewAuthRig(t testing.TB) *Rig {
 	return g
 }
 
+// Unauthorized is the response of the keys API to a client without the right.
 const Unauthorized = `{"errorCode":110,"message":"The request requires user authentication","cause":"Insufficient credentials","index":0}` + "\n"
 
 // Request sends one request without a socket. A form goes into the body.

@@ -229,8 +229,8 @@ func (r restriction) beginWaits(client caller) (check func()) {
 // The test takes every word in the parsers for a parameter, and so includes new ones by itself.
 func TestNoParameterReachesFurther(t *testing.T) {
 	words := map[string]bool{}
-	for _, parser := range []string{"params.go", "additions.go"} {
-		for _, word := range regexp.MustCompile(`"(\w+)"`).FindAllSubmatch(must.Read(t, "../../../httpapi/"+parser), -1) {
+	for _, parser := range []string{"parse/params.go", "keysapi/additions.go"} {
+		for _, word := range regexp.MustCompile(`"(\w+)"`).FindAllSubmatch(must.Read(t, "../../../httpapi/internal/"+parser), -1) {
 			words[string(word[1])] = true
 		}
 	}
