@@ -53,13 +53,13 @@ func contentOf(t *testing.T, file string) string {
 	return string(text)
 }
 
-// goNames lists what is exported outside internal/ and test/. It asks the compiler, so a name may
+// goNames lists what is exported outside test/ and any internal/. It asks the compiler, so a name may
 // become an alias, and a method may move to an embedded type.
 func goNames(t *testing.T) (lines []string) {
 	args := []string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}
 	for _, s := range sources(t) {
-		top, _, _ := strings.Cut(s.dir, "/")
-		if top != "internal" && top != "test" && s.ast.Name.Name != "main" && !s.test {
+		folders := strings.Split(s.dir, "/")
+		if !slices.Contains(folders, "internal") && folders[0] != "test" && s.ast.Name.Name != "main" && !s.test {
 			args = append(args, module+"/"+s.dir)
 		}
 	}
