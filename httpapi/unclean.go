@@ -31,7 +31,7 @@ func isUnclean(p string) bool {
 	}
 }
 
-// answerUnclean does not redirect on wire.RawRoute. Without -L, curl -f would take the redirection for
+// answerUnclean does not redirect on /v2/raw. Without -L, curl -f would take the redirection for
 // the value, or for a successful write.
 func (h *handler) answerUnclean(w http.ResponseWriter, r *http.Request) {
 	if wire.IsRaw(r.URL.Path) {

@@ -59,7 +59,7 @@ func (h *Handler) setValueHeaders(w http.ResponseWriter, v *store.View, n *store
 	header["Content-Length"] = []string{strconv.Itoa(len(n.Value()))}
 }
 
-// setTag sets the ETag of a key on wire.RawRoute. The tag is for clients, not for caches.
+// setTag sets the ETag of a key on /v2/raw. The tag is for clients, not for caches.
 func setTag(header http.Header, modified uint64) {
 	header["Cache-Control"] = noStore
 	header["Etag"] = []string{`"` + wire.Decimal(modified) + `"`}

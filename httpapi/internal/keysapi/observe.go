@@ -35,7 +35,7 @@ func (t *timingContext) Value(key any) any {
 // progress is when a request on the keys API reached which step, for metrics and the log of slow
 // requests.
 type progress struct {
-	raw         bool // the request is for wire.RawRoute
+	raw         bool // the request is for /v2/raw
 	omitValues  bool // from the response to a write
 	conditional bool // by a header
 	ttl         ttlStart

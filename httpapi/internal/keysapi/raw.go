@@ -34,7 +34,7 @@ func (h *Handler) readRawRequest(w http.ResponseWriter, r *http.Request, f *pars
 	if r.Header["Content-Range"] != nil {
 		return "", wire.InvalidField("a value cannot be written in parts: omit Content-Range")
 	}
-	query := r.URL.Query() // parse reports a malformed query
+	query := r.URL.Query() // parse.Command reports a malformed query
 	if query.Has(parse.OmitValuesParameter) && !parse.Flag(query.Get(parse.OmitValuesParameter), &p.omitValues) {
 		return "", wire.InvalidField("invalid value for %q", parse.OmitValuesParameter)
 	}

@@ -23,7 +23,7 @@ var errWaitStopped = &wire.Failure{Status: http.StatusServiceUnavailable, Cause:
 // someRawGet stands for the request of a wait, which is not kept. Nobody changes it.
 var someRawGet = &http.Request{Method: http.MethodGet, URL: &url.URL{Path: wire.RawRoute}}
 
-// keyWait is a GET of wire.RawRoute that waits for a key to exist, or to change. It follows the state of
+// keyWait is a GET of /v2/raw that waits for a key to exist, or to change. It follows the state of
 // the key: its watcher only tells it when to look again. So it needs no history.
 //
 // It takes less memory than a watchResponse with its permit. Only one goroutine at a time calls its methods.
@@ -36,7 +36,7 @@ type keyWait struct {
 	timer   *time.Timer // nil without waitTimeout
 	expired atomic.Bool // set by the timer
 	cost    int32       // in the budget
-	origin  int32       // from cors.find
+	origin  int32       // from CORS.Find
 }
 
 // waitForKey answers once the key differs from what the client knows, which is what v shows. If it

@@ -23,7 +23,7 @@ const (
 	elementMemory = 192
 )
 
-// transaction is one request of wire.TxnRoute.
+// transaction is one request of /v2/txn.
 type transaction struct {
 	parse.Transaction
 	h *Handler

@@ -114,7 +114,7 @@ func TestParseLimitsParameters(t *testing.T) {
 	}
 }
 
-// FuzzParse compares the form with net/url's, and holds parse to what the rest relies on.
+// FuzzParse compares the form with net/url's, and holds Command to what the rest relies on.
 func FuzzParse(f *testing.F) {
 	f.Add("GET", "/a", "wait=true&waitIndex=7", "")
 	f.Add("PUT", "", "prevValue=x", "value=a%20b&ttl=5&ttl=x")

@@ -9,7 +9,7 @@ import (
 // maxParameters is how many pairs a query or a form may have, as in net/url.
 const maxParameters = 10_000
 
-// OmitValuesParameter has the name that etcd 3 uses on wire.KeysRoute.
+// OmitValuesParameter has the name that etcd 3 uses on /v2/keys.
 const OmitValuesParameter = "noValueOnSuccess"
 
 // param is a parameter that the keys API knows.

@@ -45,7 +45,7 @@ func (c CORS) Find(r *http.Request) int {
 	return slices.IndexFunc(c, func(o string) bool { return o == "*" || o == r.Header.Get("Origin") })
 }
 
-// Allow sets the CORS headers for a result of find.
+// Allow sets the CORS headers for a result of Find.
 func (c CORS) Allow(h http.Header, origin int, raw bool) {
 	if origin < 0 {
 		return
