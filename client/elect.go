@@ -31,7 +31,7 @@ func (c *Client) Elect(ctx context.Context, key, value string, ttl time.Duration
 
 // lead tries once to create the leader's key.
 func (c *Client) lead(ctx context.Context, k lockKey) (*Lock, error) {
-	writing, cancel := lingering(ctx)
+	writing, cancel := c.lingering(ctx, k.ttl)
 	defer cancel()
 	sent := time.Now()
 	r, err := c.Set(writing, k.name, k.value, SetOptions{TTL: k.ttl, Exist: Absent})
@@ -44,7 +44,9 @@ func (c *Client) lead(ctx context.Context, k lockKey) (*Lock, error) {
 
 // awaitVacancy waits until the key is gone. It may return early.
 func (c *Client) awaitVacancy(ctx context.Context, key string, ttl time.Duration) error {
-	r, err := c.Get(ctx, key, GetOptions{Quorum: true})
+	reading, cancel := c.bounded(ctx, ttl)
+	defer cancel()
+	r, err := c.Get(reading, key, GetOptions{Quorum: true})
 	if IsCode(err, CodeKeyNotFound) {
 		return nil
 	}

@@ -158,16 +158,23 @@ func lockTTL(ttl time.Duration) time.Duration {
 	return max(cmp.Or(ttl, defaultLockTTL), time.Second)
 }
 
+// bounded returns the context for one request of a waiter. The request has time for every endpoint,
+// but a response that stops halfway does not hold up the queue for long.
+func (c *Client) bounded(ctx context.Context, ttl time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, max(ttl, time.Duration(c.oneRound())*c.cfg.Timeout), errSilent)
+}
+
 // lingering returns a context that ends a while after ctx, for the write that creates a lock's key.
 // Without the response the key could not be released, and others would wait for its TTL.
-func lingering(ctx context.Context) (context.Context, context.CancelFunc) {
-	late, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+func (c *Client) lingering(ctx context.Context, ttl time.Duration) (context.Context, context.CancelFunc) {
+	limited, release := c.bounded(context.WithoutCancel(ctx), ttl)
+	late, cancel := context.WithCancelCause(limited)
 	stop := context.AfterFunc(ctx, func() {
 		time.AfterFunc(lingerTime, func() { cancel(context.Cause(ctx)) })
 	})
 	return late, func() {
 		stop()
-		cancel(nil)
+		release()
 	}
 }
 

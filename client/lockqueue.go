@@ -70,7 +70,7 @@ func (w waiter) take(ctx context.Context) (*Lock, error) {
 
 // join adds a key to the end of the queue.
 func (w waiter) join(ctx context.Context) (*Lock, error) {
-	writing, cancel := lingering(ctx)
+	writing, cancel := w.client.lingering(ctx, w.ttl)
 	defer cancel()
 	sent := time.Now()
 	r, err := w.client.CreateInOrder(writing, w.dir, w.value, w.ttl)
@@ -115,6 +115,8 @@ func (w waiter) awaitTurn(ctx context.Context, l *Lock) error {
 // readQueue lists the queue. It deletes the waiter's other keys, which a join leaves behind if its
 // response is lost.
 func (w waiter) readQueue(ctx context.Context, own string) (*Response, error) {
+	ctx, cancel := w.client.bounded(ctx, w.ttl)
+	defer cancel()
 	r, err := w.client.Get(ctx, w.dir, GetOptions{Sorted: true, Quorum: true})
 	if err != nil {
 		return nil, err
