@@ -25,12 +25,7 @@ func TestBalancers(t *testing.T) {
 	for program, rpc := range map[string]string{"haproxy": balancer, "nginx": "10.0.0.100:2378", "caddy": balancer} {
 		t.Run(program, func(t *testing.T) {
 			network(t, program)
-			var members []*server.Server
-			for n := 1; n <= 3; n++ {
-				members = append(members, server.Launch(t, member(n,
-					"--initial-cluster", "m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380")))
-			}
-			server.AwaitReady(t, members...)
+			members := startMembers(t)
 			run(t, program, manual.Block(t, "balancer-"+program), balancer)
 			s := site{t: t, url: "http://" + balancer}
 			s.streams()

@@ -42,6 +42,16 @@ func member(n int, bootstrap ...string) server.Options {
 		Args: []string{"--listen-metrics-urls", "http://" + host + ":2381"}}
 }
 
+// startMembers starts the cluster of the page.
+func startMembers(t *testing.T) (members []*server.Server) {
+	for n := 1; n <= 3; n++ {
+		members = append(members, server.Launch(t, member(n,
+			"--initial-cluster", "m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380")))
+	}
+	server.AwaitReady(t, members...)
+	return members
+}
+
 // run starts a proxy, and waits until it listens at an address.
 func run(t *testing.T, program, configuration, address string) {
 	dir := t.TempDir()

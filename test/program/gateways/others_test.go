@@ -1,0 +1,106 @@
+//go:build long
+
+package gateways
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"pando/client"
+	"pando/internal/cli/keyspace"
+	"pando/test/harness/certs"
+	"pando/test/harness/must"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+	"pando/test/harness/timing"
+)
+
+func TestWatchOutlivesAChangeOfCA(t *testing.T) {
+	for _, api := range []string{"--v3=false", "--v3"} {
+		t.Run(api, func(t *testing.T) {
+			o := server.Options{Client: server.FreeAddr(t), Peer: server.FreeAddr(t), Dir: t.TempDir()}
+			file := filepath.Join(t.TempDir(), "ca.crt")
+			flags := patient + api + " --ca-file " + file + " --endpoints https://" + o.Client
+			var watch *server.Server
+			for _, name := range []string{"old-ca", "new-ca"} {
+				ca := certs.NewAuthority(t, name)
+				o.TLS, o.Args = ca.Client(), ca.Sign(t, certs.Leaf{Name: "server"}).Flags()
+				s := server.Start(t, o)
+				if watch != nil {
+					watch.AwaitLog(t, "unknown authority")
+				}
+				certs.Copy(t, file, ca.File)
+				server.Pando(t, strings.Fields(flags+" set /k signed-by-"+name)...)
+				if watch == nil {
+					watch = launch(t, flags+" watch --forever --after-index 1 /k")
+				}
+				watch.AwaitLog(t, "signed-by-"+name)
+				s.Kill()
+			}
+		})
+	}
+}
+
+// Each release waits for the other, in both orders.
+func TestLocksExcludeRelease16(t *testing.T) {
+	s := server.Start(t, server.Options{})
+	old, current := server.Release16(t), server.Build(t)
+	for line, sign := range map[string]string{"lock --ttl 1h l": "/_locks/l/", "elect --ttl 1h /k leading": "leading"} {
+		start := func(program string) *server.Server {
+			return server.LaunchCommand(t, program, exec.Command(program, strings.Fields(patient+"-C "+s.Endpoint+" "+line)...))
+		}
+		holder := start(old)
+		holder.AwaitLog(t, sign)
+		for _, program := range []string{current, old} {
+			server.AwaitWatchers(t, s.Endpoint, 0)
+			waiter := start(program)
+			server.AwaitWatchers(t, s.Endpoint, 1)
+			if strings.Contains(waiter.Log(), sign) {
+				t.Fatalf("%s has two holders", line)
+			}
+			holder.Signal(syscall.SIGTERM)
+			waiter.AwaitLog(t, sign)
+			holder = waiter
+		}
+	}
+}
+
+// The watches are quiet for longer than a dead connection is kept, and the history moves past them.
+// A watch that began again would fail.
+func TestQuietWatchKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	need.Test(t, need.Program("etcd"))
+	var spaces []keyspace.Space
+	var watches []*server.Server
+	for _, program := range []string{"", "etcd"} {
+		s := server.Start(t, server.Options{Binary: program, Args: []string{"--enable-v2"}})
+		apis := bothAPIs(t, s, "")
+		for _, space := range apis {
+			watch := launch(t, fmt.Sprintf("--no-sync --timeout 15s --v3=%t -C %s watch /quiet", space.Flat(), s.Endpoint))
+			spaces, watches = append(spaces, space), append(watches, watch)
+		}
+		server.AwaitWatchers(t, s.Endpoint, 1)
+		server.Until(t, "the v3 watch begins", func() bool {
+			must.Return(t)(apis["v3"].Set(t.Context(), "/busy", "1", client.SetOptions{}))
+			return server.Metric(t, s.Endpoint, "etcd_debugging_mvcc_watcher_total") > 0
+		})
+		overrunHistory(t, apis["v2"].(*keyspace.V2).Client)
+		must.Return(t)(apis["v3"].Set(t.Context(), "/busy", "2", client.SetOptions{}))
+		last, err := apis["v3"].Set(t.Context(), "/busy", "3", client.SetOptions{})
+		must.Succeed(t, err)
+		server.Until(t, "the v3 watch has caught up", func() bool {
+			return server.Metric(t, s.Endpoint, "etcd_debugging_mvcc_slow_watcher_total") == 0
+		})
+		server.Send(t, "POST", s.Endpoint+"/v3/kv/compaction", fmt.Sprintf(`{"revision":%d}`, last.Node.ModifiedIndex))
+	}
+	timing.Hold(65 * time.Second)
+	for i, space := range spaces {
+		must.Return(t)(space.Set(t.Context(), "/quiet", "news", client.SetOptions{}))
+		watches[i].Exits(t, 0, "news")
+	}
+}
