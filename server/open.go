@@ -48,6 +48,10 @@ func (p *parts) open(ctx context.Context) error {
 	if err := p.beforeKeys(ctx, record); err != nil || ctx.Err() != nil {
 		return err
 	}
+	p.lookout.Listen(ctx, m.RequestTimeout()/2) // no waiting request times out
+	if ctx.Err() != nil {
+		return nil
+	}
 	m.Open()
 
 	record.Publish(ctx)
@@ -143,7 +147,6 @@ func (p *parts) beforeKeys(ctx context.Context, record *housekeeping.Record) err
 	if m.Alone() {
 		record.Publish(ctx)
 		p.gate.SettleVersion()
-		p.lookout.Listen(ctx, m.RequestTimeout()/2) // no waiting request times out
 		return nil
 	}
 	if !m.Compat.Migrating() {

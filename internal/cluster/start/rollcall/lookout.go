@@ -71,14 +71,15 @@ func NewLookout(start *bootstrap.Start, member Member, calls <-chan peer.Strange
 	}
 }
 
-// Listen gives an earlier cluster the time to call, up to limit. It comes before a single server
+// Listen gives an earlier cluster the time to call, up to limit. It comes before any member
 // serves keys. If the server has to give way, Listen returns only when ctx ends.
 func (l *Lookout) Listen(ctx context.Context, limit time.Duration) {
-	if l.listensFirst() && wait.Sleep(ctx, min(listenTime, limit)) {
-		select {
-		case l.listened <- struct{}{}:
-		case <-ctx.Done():
-		}
+	if l.listensFirst() && l.member.Alone() { // the earlier cluster's leader may have come before the first election
+		wait.Sleep(ctx, min(listenTime, limit))
+	}
+	select {
+	case l.listened <- struct{}{}:
+	case <-ctx.Done():
 	}
 }
 
