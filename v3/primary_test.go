@@ -117,7 +117,7 @@ func TestLeasesLastUnderRandomElections(t *testing.T) {
 		life, stop := context.WithCancel(context.WithValue(t.Context(), ownKey{}, true))
 		c := &core{member: m, db: m.db, details: noDetails{}, log: zap.NewNop(), life: life}
 		c.options.RequestBytes = 1 << 20
-		p := &primary{core: c, proposer: &proposer{c, &callers{core: c}, v3db.NewPreflight(m.db, m)}}
+		p := &primary{lapses: newLapses(), core: c, proposer: &proposer{c, &callers{core: c}, v3db.NewPreflight(m.db, m)}}
 		c.wg.Go(p.endLeases)
 		defer c.wg.Wait()
 		defer stop()

@@ -60,7 +60,7 @@ func TestRenewalsDuringASlowEntry(t *testing.T) {
 		"elected again": {Status{MemberID: 1, Leader: 1, Term: 9}, nil, nil},
 	} {
 		m := &stalled{status: leading}
-		s := &primary{core: &core{member: m, db: d}}
+		s := &primary{lapses: newLapses(), core: &core{member: m, db: d}}
 		s.term.Store(leading.Term)
 		s.options.ConfirmLeader = func(context.Context) error {
 			m.status = c.then
@@ -92,7 +92,7 @@ func TestRenewalAlone(t *testing.T) {
 		"joined meanwhile": {1, 7, 1, false},
 		"elected again":    {1, 9, 2, false},
 	} {
-		p := &primary{core: &core{member: &stalled{status: Status{Term: c.term}}, db: d}}
+		p := &primary{lapses: newLapses(), core: &core{member: &stalled{status: Status{Term: c.term}}, db: d}}
 		p.term.Store(7)
 		p.options.Alone = func() bool {
 			c.alone--
@@ -122,7 +122,7 @@ func TestRenewalBehindARevocation(t *testing.T) {
 		t.Fatal(err)
 	}
 	v2 := store.Command{Method: store.MethodPut, Path: "/1/k", Expiration: 1}
-	s := &primary{core: &core{member: &stalled{status: Status{MemberID: 1, Leader: 1, Term: 7}}, db: d}}
+	s := &primary{lapses: newLapses(), core: &core{member: &stalled{status: Status{MemberID: 1, Leader: 1, Term: 7}}, db: d}}
 	s.term.Store(7)
 	s.options.ConfirmLeader = func(context.Context) error { return nil }
 	s.options.Unapplied = func() []*raftpb.Entry { return []*raftpb.Entry{{}, {Data: v2.Marshal()}, {Data: revoke}} }
