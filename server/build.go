@@ -320,7 +320,7 @@ func (p *parts) buildFeatures() {
 	m.Audit.Start(m.MemberID())
 	p.history = audit.NewCluster(m, p.guard, p.peers, m.Audit, p.clients)
 	p.history.Own = audit.WarningSource{List: p.options.warnings, Name: cfg.Name, Forming: p.forming}
-	p.options.warnings.StartSaving(p.begin.FS(), datadir.InMember(cfg.DataDir, datadir.Warnings), p.log)
+	p.run(p.saveWarnings)
 
 	p.buildV3()
 	p.run(func(ctx context.Context) { housekeeping.TendShares(ctx, m) })
@@ -361,6 +361,13 @@ func (p *parts) buildFeatures() {
 	})
 	p.run(p.status.LogMismatch)
 	p.run(sites.NewAvoider(m, p.status).Run)
+}
+
+// saveWarnings waits for the replay, because a start that fails until then must change no file.
+func (p *parts) saveWarnings(ctx context.Context) {
+	if wait.For(ctx, p.member.Replayed()) {
+		p.options.warnings.StartSaving(p.begin.FS(), datadir.InMember(p.cfg.DataDir, datadir.Warnings), p.log)
+	}
 }
 
 // forming reports whether the member has no data, and still waits for its first leader.
