@@ -30,10 +30,6 @@ var omittedFields = []string{logmark.AdviceKey, "stack", "value", "password", "t
 // urlSecrets matches a URL, and captures the parts around its login and before its query string.
 var urlSecrets = regexp.MustCompile(`(://)(?:[^\s"/]*@)?([^\s"?]*)(?:\?[^\s"]*)?`)
 
-// forceAdvice matches a clause that advises --force-new-cluster. Following that advice would split a
-// cluster that has recovered since.
-var forceAdvice = regexp.MustCompile(`[^.;:"]*with --force-new-cluster[^"]*`)
-
 // Attach returns a logger that also fills a List. A logger that Attach has returned keeps its List.
 func Attach(log *zap.Logger) (*zap.Logger, *List) {
 	if known, ok := log.Core().(attached); ok {
@@ -126,11 +122,10 @@ func (e *Entry) setDetails(fields []zap.Field) {
 	e.Details = clean(strings.Join(pairs, " "), maxText-len(e.Message))
 }
 
-// clean removes dangerous advice, and the logins and query strings of URLs. It escapes control
-// characters, and cuts the text to at most limit bytes.
+// clean removes logins and query strings from URLs, escapes control characters, and cuts the text
+// to at most limit bytes.
 func clean(text string, limit int) string {
 	const ellipsis = "..."
-	text = forceAdvice.ReplaceAllString(text, " (the log has advice)")
 	var out strings.Builder
 	for _, c := range urlSecrets.ReplaceAllString(text, "$1$2") {
 		piece := string(c)

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
+	"pando/internal/host/logmark"
 	"pando/internal/host/wait"
 )
 
@@ -70,7 +71,7 @@ func (l *List) StartSaving(disk fsys.FS, path string, log *zap.Logger) {
 // StopSaving saves the list for the last time, with the error that has ended the member, if any.
 func (l *List) StopSaving(cause error) {
 	if cause != nil && l.saver.Load() != nil {
-		finding, _, _ := strings.Cut(cause.Error(), ". ") // the advice that follows will be out of date
+		finding, _ := logmark.SplitAdvice(cause.Error())
 		l.record(zap.ErrorLevel, "this member has stopped itself: "+finding)
 	}
 	l.stopSaving(stateStopped)

@@ -53,11 +53,11 @@ func TestTextIsMadeHarmless(t *testing.T) {
 	log, list := Attach(zap.NewNop())
 	log.Warn("a\x1b[2J\u202e", zap.String("user", "x\" from=y\n"), logmark.Clients)
 	log.Warn("url", zap.Error(errors.New(`Get "https://ann:p@ss@host/a?value=secret": EOF`)))
-	log.Warn("no quorum. If they are gone, start one with --force-new-cluster")
-	log.Warn("ignoring --force-new-cluster")
+	log.Warn(logmark.SplitAdvice("no quorum. If they are gone, start one with --force-new-cluster"))
+	log.Warn(logmark.SplitAdvice("10.0.0.7 is silent"))
 	log.Warn("slow", zap.Duration("password", time.Second))
 	want(t, list, `1 a\x1b[2J\u202e user="x' from=y\n"`, `1 url error="Get 'https://host/a': EOF"`,
-		"1 no quorum. (the log has advice)", "1 ignoring --force-new-cluster", "1 slow password=1s")
+		"1 no quorum", "1 10.0.0.7 is silent", "1 slow password=1s")
 }
 
 func TestRepeatsFormOneEntry(t *testing.T) {

@@ -7,6 +7,8 @@
 package logmark
 
 import (
+	"strings"
+
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 )
@@ -35,3 +37,12 @@ const AdviceKey = "advice"
 // Advice returns a field that only the log shows. It is for advice that would do harm once the
 // trouble is over.
 func Advice(text string) zap.Field { return zap.String(AdviceKey, text) }
+
+// SplitAdvice takes a text whose first sentence is a finding, and returns the other sentences as Advice.
+func SplitAdvice(text string) (finding string, advice zap.Field) {
+	finding, rest, found := strings.Cut(text, ". ")
+	if !found {
+		return text, zap.Skip()
+	}
+	return finding, Advice(rest)
+}

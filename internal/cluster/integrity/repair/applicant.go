@@ -15,6 +15,7 @@ import (
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/address"
+	"pando/internal/host/logmark"
 	"pando/internal/host/wait"
 	"pando/raft/transport"
 	"pando/raft/wal"
@@ -134,7 +135,8 @@ func blanksOf(answers []rules.Status) (blanks []string) {
 func (a *Applicant) report(text string) {
 	if since := time.Since(a.saidAt); since >= time.Minute || text != a.said && since >= time.Second {
 		a.said, a.saidAt = text, time.Now()
-		a.log.Warn(text+" (docs/reference/troubleshooting.md)", zap.String("cause", string(a.Cause)))
+		finding, advice := logmark.SplitAdvice(text + " (docs/reference/troubleshooting.md)")
+		a.log.Warn(finding, zap.String("cause", string(a.Cause)), advice)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/history/audit"
+	"pando/internal/host/logmark"
 	"pando/internal/host/wait"
 	"pando/raft"
 	"pando/store"
@@ -91,7 +92,7 @@ func (s SelfRepair) ReportStalemate(ctx context.Context, interval time.Duration)
 			found = rules.Stalemate(own, survey(ctx, s.Client, urlsOf(own.Members)))
 		}
 		if found != "" && found == last {
-			seldom.Do(func() { s.Log.Error(found + " (docs/reference/troubleshooting.md)") })
+			seldom.Do(func() { s.Log.Error(logmark.SplitAdvice(found + " (docs/reference/troubleshooting.md)")) })
 		}
 		last = found
 	}
