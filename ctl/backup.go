@@ -43,13 +43,13 @@ func backup(f *flags) action {
 		if info, err := os.Stat(to); err == nil && info.IsDir() || strings.HasSuffix(to, "/") {
 			dir = to
 			if err := backups.MakeDirDurably(dir); err != nil {
-				return &failure{status: statusUsage, text: errorText(err)}
+				return failPlainly(err)
 			}
 			to = filepath.Join(dir, backupName{time.Now(), snap.Index}.String())
 		}
 		report, err := s.backupToFile(snap, to)
 		if err != nil {
-			return &failure{status: statusUsage, text: errorText(err)}
+			return failPlainly(err)
 		}
 		err = s.showBackup(s.out, to, report, current)
 		if err != nil || dir == "" || *keep == 0 {
@@ -149,7 +149,7 @@ func (s *session) backupToPipe(snap *client.Snapshot, current bool) error {
 		err = s.flush()
 	}
 	if err != nil {
-		return &failure{status: statusUsage, text: errorText(err)}
+		return failPlainly(err)
 	}
 	return s.showBackup(s.err, "-", found, current)
 }
@@ -213,7 +213,7 @@ func (o *oldBackup) run(s *session) error {
 		return usage("Error:  --data-dir and --backup-dir are required")
 	}
 	if err := o.from.Copy(o.to); err != nil {
-		return &failure{status: statusUsage, text: errorText(err)}
+		return failPlainly(err)
 	}
 	return nil
 }
@@ -240,7 +240,7 @@ func restore(f *flags) action {
 		r.File, r.Warnings = words[0], s.err
 		r.Name = cmp.Or(r.Name, "default")
 		if err := r.Prepare(*cluster, *peers); err != nil {
-			return usage(errorText(err))
+			return failPlainly(err)
 		}
 		if len(r.Members) == 0 && (s.given["name"] || r.Token+r.WALDir != "") {
 			return usage("Error:  --initial-cluster is required with --name, --wal-dir and --initial-cluster-token; without all of them, the first start decides. " +
@@ -254,7 +254,7 @@ func restore(f *flags) action {
 			return s.restoreBucket(ctx, bucket, at, r)
 		}
 		if err := r.Run(); err != nil {
-			return &failure{status: statusUsage, text: errorText(err)}
+			return failPlainly(err)
 		}
 		return s.showLine(output.Object{"dataDir": r.DataDir}, "restored to "+r.DataDir)
 	}
@@ -275,7 +275,7 @@ func dumpLog(f *flags) action {
 		}
 		o.JSON = s.json()
 		if err := dir.Dump(s.out, o); err != nil {
-			return &failure{status: statusUsage, text: errorText(err)}
+			return failPlainly(err)
 		}
 		return nil
 	}

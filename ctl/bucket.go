@@ -52,13 +52,13 @@ func (b *bucketFlags) open(source string) (_ *offsite.Bucket, at time.Time, err 
 	}
 	bucket, err := offsite.Open(source, cmp.Or(b.key, os.Getenv("PANDO_BACKUP_KEY")))
 	if err != nil {
-		return nil, at, usage(errorText(err))
+		return nil, at, failPlainly(err)
 	}
 	return bucket, at, nil
 }
 
 func bucketFailure(bucket *offsite.Bucket, err error) error {
-	return &failure{status: statusUsage, text: errorText(fmt.Errorf("%s: %w", bucket, err))}
+	return failPlainly(fmt.Errorf("%s: %w", bucket, err))
 }
 
 // withState replays a bucket's state in a temporary directory, which lasts until use returns.

@@ -103,8 +103,7 @@ func (s *session) candidates(ctx context.Context, words []string) (found []strin
 		return nil
 	}
 	before, last := words[:len(words)-1], words[len(words)-1]
-	var global *flags
-	s.globals, global = newGlobals() // those of the line that is completed
+	global := s.defineFlags() // those of the line that is completed
 	cmd := (*command)(nil)
 	if global.Parse(before) == nil {
 		cmd = find(global.Args())
@@ -167,7 +166,7 @@ func (s *session) flagNames(cmd *command) []string {
 	if cmd != nil {
 		cmd.define(f)
 	}
-	_, global := newGlobals()
+	global := globalFlags()
 	f.inherit(global)
 	var names []string
 	f.VisitAll(func(fl *flag.Flag) {

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -19,7 +18,6 @@ import (
 	"pando/client"
 	"pando/config"
 	"pando/internal/cli/output"
-	"pando/internal/endpoint/doubt"
 )
 
 // The exit statuses of etcd's client.
@@ -57,6 +55,9 @@ func (f *failure) Error() string { return f.text }
 // usage is the failure of a command that was called in the wrong way.
 func usage(text string) *failure { return &failure{status: statusUsage, text: text} }
 
+// failPlainly gives an error the status 1. It keeps only the text, so no advice depends on the cause.
+func failPlainly(err error) *failure { return usage(errorText(err)) }
+
 // CalledEtcdctl reports whether the program was called by the name of etcd's client, as through a link.
 func CalledEtcdctl(program string) bool {
 	return strings.HasPrefix(filepath.Base(program), "etcdctl")
@@ -65,11 +66,17 @@ func CalledEtcdctl(program string) bool {
 // Wants reports whether a command line of pando's is for the client: its first word that is no flag is the
 // name of a command, or unknown behind flags that only the client has.
 func Wants(args []string) bool {
-	g, f := newGlobals()
+	s, f := blankSession()
 	if f.Parse(args) != nil {
 		return hasBadFlag(f, args)
 	}
-	return isCommand(f.Args()) || (g.namesEndpoints() || g.noSync || g.v3) && f.NArg() > 0
+	return isCommand(f.Args()) || ((s.namesEndpoints() || s.noSync || s.v3) && f.NArg() > 0)
+}
+
+// blankSession returns a session without input or output, and the flags that fill it in.
+func blankSession() (*session, *flags) {
+	s := newSession(&console{}, nil)
+	return s, s.defineFlags()
 }
 
 // hasBadFlag reports whether flags that cannot be read stand before a command, on a line that has
@@ -99,32 +106,29 @@ func isCommand(words []string) bool {
 	return find(words) != nil || len(words) > 0 && group(words[0]) != nil
 }
 
-func (g *globals) namesEndpoints() bool { return g.endpoints+g.endpoint+g.peers != "" }
+func (s *session) namesEndpoints() bool { return s.endpoints+s.endpoint+s.peers != "" }
 
 // NamesEndpoints reports whether these are flags of the client that say which server to ask.
 func NamesEndpoints(args []string) bool {
-	g, f := newGlobals()
-	return f.Parse(args) == nil && g.namesEndpoints()
+	s, f := blankSession()
+	return f.Parse(args) == nil && s.namesEndpoints()
 }
 
 // AsksVersion reports whether this is the command version, after any flags of the client.
 func AsksVersion(args []string) bool {
-	_, f := newGlobals()
+	f := globalFlags()
 	return f.Parse(args) == nil && f.Arg(0) == "version"
 }
 
 // Main runs the client and returns its exit status. A signal that ends a command ends the process, too.
 func Main(program string, args []string) int {
-	out, errOut := guarded(os.Stdout), guarded(os.Stderr)
-	s := &session{etcdctl: CalledEtcdctl(program), in: os.Stdin, out: bufio.NewWriter(out), err: redactor{errOut}}
-	s.errTerminal, _ = errOut.(*terminal)
-	s.terminal, s.escaped = out.(*terminal)
+	s := newSession(newConsole(os.Stdout, os.Stderr, CalledEtcdctl(program)), os.Stdin)
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
 	go func() { // ends with the process
-		cancel(&interrupt{(<-signals).(syscall.Signal)})
+		cancel(&interrupt{signal: (<-signals).(syscall.Signal)})
 	}()
 	status := s.run(ctx, args)
 	by, interrupted := errors.AsType[*interrupt](context.Cause(ctx))
@@ -144,8 +148,7 @@ func (i *interrupt) Error() string { return i.signal.String() }
 
 // run finds the command, reads its flags, carries it out, and prints why it failed.
 func (s *session) run(ctx context.Context, args []string) int {
-	var global *flags
-	s.globals, global = newGlobals()
+	global := s.defineFlags()
 	if err := cmp.Or(s.defaultTimeouts(global), global.Parse(args)); err != nil {
 		return s.wrongUsage(nil, err)
 	}
@@ -175,7 +178,7 @@ func (s *session) run(ctx context.Context, args []string) int {
 		return s.wrongUsage(cmd, err)
 	case s.help:
 		s.explain(cmd, f)
-		return s.report(ctx, cmd, s.flush())
+		return s.report(ctx, cmd, false, s.flush())
 	case s.v3 && !cmd.v3:
 		return s.wrongUsage(cmd, whyNoV3(cmd))
 	case !s.etcdctl && s.output.Check() != nil:
@@ -183,20 +186,22 @@ func (s *session) run(ctx context.Context, args []string) int {
 	case s.etcdctl && !cmd.hasFormatsInEtcdctl():
 		s.output = output.Simple
 	}
-	s.given, s.command, s.endless = map[string]bool{}, cmd, s.isEndless(cmd, f)
-	for _, set := range []*flags{global, f} {
-		set.Visit(func(fl *flag.Flag) { s.given[fl.Name] = true })
-	}
-	global.Visit(s.warnIfEmpty)
-	f.Visit(s.warnIfEmpty)
+	global.Visit(s.noteFlag)
+	f.Visit(s.noteFlag)
 	s.warnOfExtraWords(cmd, words)
-	limited, cancel := s.limited(doubt.Track(ctx, &s.doubted))
+	limited, cancel := s.limited(ctx, cmd.name, cmd.long)
 	defer cancel()
 	err = do(limited, s, words)
 	if flushed := s.flush(); err == nil {
 		err = flushed
 	}
-	return s.report(ctx, cmd, err)
+	return s.report(ctx, cmd, s.isEndless(cmd, f), err)
+}
+
+// noteFlag records that a flag was given, and warns if its value is empty.
+func (s *session) noteFlag(fl *flag.Flag) {
+	s.given[fl.Name] = true
+	s.warnIfEmpty(fl)
 }
 
 // warnIfEmpty says what replaces an empty flag, which often comes from an unset shell variable.
@@ -278,12 +283,12 @@ func (s *session) isEndless(cmd *command, f *flags) bool {
 }
 
 // interrupted is the exit status after a signal.
-func (s *session) interrupted(cause error) int {
+func (s *session) interrupted(cause error, endless bool) int {
 	var by *interrupt
 	if !errors.As(cause, &by) {
 		return statusRefused
 	}
-	if s.endless && by.signal == syscall.SIGINT {
+	if endless && by.signal == syscall.SIGINT {
 		return statusOK
 	}
 	return statusSignal + int(by.signal)

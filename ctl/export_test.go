@@ -73,7 +73,7 @@ func TestExportComesBack(t *testing.T) {
 			"yaml": func(s *session) error { return s.exportYAML(l) },
 		} {
 			var file bytes.Buffer
-			s := &session{globals: &globals{}, out: bufio.NewWriter(&file), err: io.Discard}
+			s := newSession(&console{out: bufio.NewWriter(&file), err: io.Discard}, nil)
 			if err := write(s); err != nil || s.flush() != nil {
 				t.Fatalf("%s: %v", format, err)
 			}

@@ -185,7 +185,7 @@ func (s *session) openFile(name string) (content *io.SectionReader, release func
 		in = file
 	}
 	var piped spill.Buffer
-	_, err = awaitInput(&s.limit, func() (int64, error) { return io.Copy(&piped, in) })
+	_, err = awaitInput(s, func() (int64, error) { return io.Copy(&piped, in) })
 	if err != nil {
 		return nil, nil, err
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/cli/output"
 	durations "pando/internal/host/duration"
 )
 
@@ -113,9 +112,7 @@ type globals struct {
 	endpoints, endpoint, peers string
 	discoverySRV               string
 	insecureDiscovery          bool
-	output                     output.Format
 	noSync, debug              bool
-	v3                         bool
 	certFile, keyFile, caFile  string
 	username, passwordFile     string
 	timeout, totalTimeout      time.Duration
@@ -127,38 +124,42 @@ const (
 	defaultTotalTimeout = 5 * time.Second
 )
 
-// newGlobals defines the flags that stand before a command as well as behind it.
-func newGlobals() (*globals, *flags) {
-	g, f := &globals{}, newFlags("")
-	f.StringVar(&g.endpoints, "endpoints", "", "`URLs` of members, separated by commas. Default: this machine.")
-	f.StringVar(&g.endpoint, "endpoint", "", "Older name of --endpoints.")
-	f.StringVar(&g.peers, "peers", "", "Oldest name of --endpoints.")
+// globalFlags returns the flags that every command takes, for a caller that needs no values.
+func globalFlags() *flags { return newSession(&console{}, nil).defineFlags() }
+
+// defineFlags returns the flags that may stand before a command as well as after it. Their values
+// are stored in the session, and are reset to their defaults.
+func (s *session) defineFlags() *flags {
+	f := newFlags("")
+	f.StringVar(&s.endpoints, "endpoints", "", "`URLs` of members, separated by commas. Default: this machine.")
+	f.StringVar(&s.endpoint, "endpoint", "", "Older name of --endpoints.")
+	f.StringVar(&s.peers, "peers", "", "Oldest name of --endpoints.")
 	f.alias("peers", "C")
-	f.StringVar(&g.discoverySRV, "discovery-srv", "", "DNS `domain` whose SRV records name the members.")
+	f.StringVar(&s.discoverySRV, "discovery-srv", "", "DNS `domain` whose SRV records name the members.")
 	f.alias("discovery-srv", "D")
-	f.BoolVar(&g.insecureDiscovery, "insecure-discovery", false, "Also use SRV records of members without TLS.")
-	f.StringVar((*string)(&g.output), "output", "simple", "`Format`: simple, extended or json.")
+	f.BoolVar(&s.insecureDiscovery, "insecure-discovery", false, "Also use SRV records of members without TLS.")
+	f.StringVar((*string)(&s.output), "output", "simple", "`Format`: simple, extended or json.")
 	f.alias("output", "o")
-	f.BoolVar(&g.v3, "v3", false, "Work on the keys, users and roles of the v3 API, not those of v2.")
-	f.BoolVar(&g.noSync, "no-sync", false, "Ask only the given endpoints, even if they fail and other members run.")
-	f.BoolVar(&g.debug, "debug", false, "Show each request as a curl command.")
-	f.StringVar(&g.certFile, "cert-file", "", "PEM `file`: the certificate to show.")
+	f.BoolVar(&s.v3, "v3", false, "Work on the keys, users and roles of the v3 API, not those of v2.")
+	f.BoolVar(&s.noSync, "no-sync", false, "Ask only the given endpoints, even if they fail and other members run.")
+	f.BoolVar(&s.debug, "debug", false, "Show each request as a curl command.")
+	f.StringVar(&s.certFile, "cert-file", "", "PEM `file`: the certificate to show.")
 	f.alias("cert-file", "cert")
-	f.StringVar(&g.keyFile, "key-file", "", "PEM `file`: its key.")
+	f.StringVar(&s.keyFile, "key-file", "", "PEM `file`: its key.")
 	f.alias("key-file", "key")
-	f.StringVar(&g.caFile, "ca-file", "", "PEM `file`: the CAs that members are checked against.")
+	f.StringVar(&s.caFile, "ca-file", "", "PEM `file`: the CAs that members are checked against.")
 	f.alias("ca-file", "cacert")
-	f.StringVar(&g.username, "username", "", "`NAME:PASSWORD`, or NAME to be asked for the password.")
+	f.StringVar(&s.username, "username", "", "`NAME:PASSWORD`, or NAME to be asked for the password.")
 	f.alias("username", "u")
-	f.StringVar(&g.passwordFile, "password-file", "", "`File` with the password: other users can see a command's arguments.")
-	durations.Var(f.FlagSet, &g.timeout, "timeout", defaultTimeout, "`Duration` that a member may take to begin its answer.")
-	durations.Var(f.FlagSet, &g.totalTimeout, "total-timeout", defaultTotalTimeout,
+	f.StringVar(&s.passwordFile, "password-file", "", "`File` with the password: other users can see a command's arguments.")
+	durations.Var(f.FlagSet, &s.timeout, "timeout", defaultTimeout, "`Duration` that a member may take to begin its answer.")
+	durations.Var(f.FlagSet, &s.totalTimeout, "total-timeout", defaultTotalTimeout,
 		"`Duration` that the command may take. Long-running commands have no limit unless it is given.")
-	f.BoolVar(&g.help, "help", false, "Explain the command.")
+	f.BoolVar(&s.help, "help", false, "Explain the command.")
 	f.alias("help", "h")
-	f.BoolVar(&g.version, "version", false, "Print the version.")
+	f.BoolVar(&s.version, "version", false, "Print the version.")
 	f.alias("version", "v")
-	return g, f
+	return f
 }
 
 // inherit adds the flags of another set, but for those that f has itself: `lock --timeout` is not the client's.

@@ -23,7 +23,7 @@ func (s *session) explain(c *command, f *flags) {
 	if c.example != "" {
 		fmt.Fprintf(s.out, "\nExamples:\n  %s\n", strings.ReplaceAll(c.example, "\n", "\n  "))
 	}
-	_, global := newGlobals()
+	global := globalFlags()
 	own, common := &strings.Builder{}, &strings.Builder{}
 	f.VisitAll(func(fl *flag.Flag) {
 		if !s.offers(c, fl) {
@@ -153,7 +153,7 @@ var counterparts = map[string]struct{ flag, advice string }{
 // hintAtFlag says what to use in place of an unknown flag. cmd is nil for a flag before the command.
 // A line for etcdctl with such a flag was written for v3's keys, so it has to go to the v3 client.
 func (s *session) hintAtFlag(cmd *command, unknown string) {
-	_, global := newGlobals()
+	global := globalFlags()
 	f := newFlags("")
 	if cmd != nil {
 		cmd.define(f)

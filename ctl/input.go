@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"pando/internal/endpoint/doubt"
 )
 
 var errTotalTimeout = errors.New("the command took longer than --total-timeout")
@@ -22,10 +24,11 @@ type timeLimit struct {
 }
 
 // limited bounds a command by --total-timeout. With --v3 any command may read many pages.
-func (s *session) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
+func (s *session) limited(ctx context.Context, command string, long bool) (context.Context, context.CancelFunc) {
+	s.command = command
+	ctx, cancel := context.WithCancelCause(doubt.Track(ctx, &s.doubted))
 	s.limit = timeLimit{ctx: ctx, end: time.Now().Add(s.totalTimeout)}
-	long := s.command.long || s.v3 || s.given["at"] || s.given["wait"]
+	long = long || s.v3 || s.given["at"] || s.given["wait"]
 	if s.totalTimeout > 0 && (!long || s.given["total-timeout"]) {
 		late := fmt.Errorf("%w (%s)", errTotalTimeout, s.totalTimeout)
 		s.limit.timer = time.AfterFunc(s.totalTimeout, func() { cancel(late) })
@@ -35,7 +38,8 @@ func (s *session) limited(ctx context.Context) (context.Context, context.CancelF
 
 // awaitInput returns the result of read, unless a signal comes first. A read cannot be interrupted,
 // so after a signal its goroutine ends with the process.
-func awaitInput[T any](limit *timeLimit, read func() (T, error)) (T, error) {
+func awaitInput[T any](s *session, read func() (T, error)) (T, error) {
+	limit := &s.limit
 	if limit.timer != nil {
 		limit.timer.Stop()
 		left := time.Until(limit.end)
@@ -82,7 +86,7 @@ func (s *session) readLine() (line []byte, err error) {
 func (s *session) ask(prompt string) (string, error) {
 	to := s.err
 	// etcd's client prompts on standard output, but none of its commands writes a file there.
-	if s.etcdctl && s.command.name != "backup" && s.command.name != "export" {
+	if s.etcdctl && s.command != "backup" && s.command != "export" {
 		to = s.out
 	}
 	fmt.Fprint(to, prompt)
@@ -101,7 +105,7 @@ func (s *session) ask(prompt string) (string, error) {
 			read = func() ([]byte, error) { return term.ReadPassword(fd) }
 		}
 	}
-	line, err := awaitInput(&s.limit, read)
+	line, err := awaitInput(s, read)
 	if err == io.EOF && len(line) > 0 {
 		err = nil
 	}

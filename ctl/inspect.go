@@ -49,7 +49,7 @@ func (s *session) inspectLocal(dir *backups.Directory, depth int) (inspection, e
 		},
 	})
 	if err != nil {
-		return inspection{}, &failure{status: statusUsage, text: errorText(fmt.Errorf("%s: %w", dir.DataDir, err))}
+		return inspection{}, failPlainly(fmt.Errorf("%s: %w", dir.DataDir, err))
 	}
 	if found.NoHash {
 		fmt.Fprintf(s.err, "warning: %s has no hash at its end: it is a server's database, or a snapshot "+

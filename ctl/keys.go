@@ -31,7 +31,7 @@ func (s *session) value(words []string) (string, error) {
 	if len(words) > 1 {
 		return words[1], nil
 	}
-	text, err := awaitInput(&s.limit, func() ([]byte, error) { return io.ReadAll(s.in) })
+	text, err := awaitInput(s, func() ([]byte, error) { return io.ReadAll(s.in) })
 	if err != nil {
 		return "", err
 	}

@@ -90,12 +90,12 @@ func awaitExpiry(ctx context.Context, l *client.Lock, margin time.Duration) bool
 
 // exitOf turns what a held command came to into the exit status of this process, which is the command's.
 func exitOf(err error) error {
-	var exit *exec.ExitError
+	var ended *exec.ExitError
 	switch {
 	case errors.Is(err, client.ErrLockLost):
-		return &failure{status: statusUsage, text: errorText(err)}
-	case !errors.As(err, &exit):
+		return failPlainly(err)
+	case !errors.As(err, &ended):
 		return err
 	}
-	return &failure{status: job.Status(exit)}
+	return &failure{status: job.Status(ended)}
 }

@@ -40,7 +40,7 @@ func (s *session) localMemberHasStarted() bool {
 
 // hasGlobalFlag ignores a command's own flags: `history --user` names nobody to log in as.
 func (s *session) hasGlobalFlag(flag string) bool {
-	_, global := newGlobals()
+	global := globalFlags()
 	return global.Lookup(flag) != nil && (s.given[flag] || s.given[global.short[flag]])
 }
 

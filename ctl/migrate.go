@@ -49,8 +49,8 @@ func migrateCheck(f *flags) action {
 		if cfg != nil && (!asks || *dataDir != "") {
 			s.readDirectory(&facts, &backups.Directory{DataDir: cfg.DataDir, WALDir: cfg.WALDir, Warnings: s.err})
 		}
-		if exit, ok := errors.AsType[*config.ExitError](refused); ok {
-			facts.Obstacles = append(facts.Obstacles, "the configuration is refused: "+reasonOf(exit))
+		if refusal, ok := errors.AsType[*config.ExitError](refused); ok {
+			facts.Obstacles = append(facts.Obstacles, "the configuration is refused: "+reasonOf(refusal))
 		}
 		facts.Config = cfg
 		report := migrate.Judge(facts)
@@ -63,9 +63,9 @@ func migrateCheck(f *flags) action {
 }
 
 // reasonOf is the error of a configuration without the usage or the notes around it.
-func reasonOf(exit *config.ExitError) string {
-	lines := strings.Split(strings.TrimSpace(exit.Stderr), "\n")
-	if exit.Code == 1 {
+func reasonOf(refusal *config.ExitError) string {
+	lines := strings.Split(strings.TrimSpace(refusal.Stderr), "\n")
+	if refusal.Code == 1 {
 		return lines[len(lines)-1]
 	}
 	return lines[0]

@@ -22,18 +22,18 @@ import (
 const errorPrefix = "Error:  "
 
 // report prints why a command has failed, and returns the exit status.
-func (s *session) report(ctx context.Context, cmd *command, err error) int {
+func (s *session) report(ctx context.Context, cmd *command, endless bool, err error) int {
 	if err == nil {
 		return statusOK
 	}
-	if refused, ok := errors.AsType[*client.Error](err); ok && s.errTerminal != nil { // it may quote a value
+	if refused, ok := errors.AsType[*client.Error](err); ok && s.errIsTerminal() { // it may quote a value
 		refused.Cause = strings.ReplaceAll(refused.Cause, "\n", `\n`)
 	}
 	if ctx.Err() != nil {
-		if s.doubted.Load() && !s.etcdctl && !s.endless {
+		if s.outcomeUnknown() && !s.etcdctl && !endless {
 			s.output.Fail(s.err, errorPrefix, output.Failure{Error: "interrupted", UnknownOutcome: true})
 		}
-		return s.interrupted(context.Cause(ctx))
+		return s.interrupted(context.Cause(ctx), endless)
 	}
 	f := s.failureOf(cmd, err)
 	switch {
@@ -83,7 +83,7 @@ func (s *session) explainFailure(ctx context.Context, cmd *command, f *failure) 
 	if hasPrefix {
 		prefix = errorPrefix
 	}
-	failed := output.Failure{Error: text, UnknownOutcome: s.doubted.Load() && !client.IsRefusal(err)}
+	failed := output.Failure{Error: text, UnknownOutcome: s.outcomeUnknown() && !client.IsRefusal(err)}
 	if v3conn.Unavailable(err) {
 		failed.Error = s.describe(err)
 	}

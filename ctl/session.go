@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -27,27 +26,28 @@ import (
 	"pando/internal/endpoint"
 )
 
-// session is one call of the client: who called, what every command is told, and where it writes.
+// session is one run of a command: its console, its input, and the flags that every command takes.
 type session struct {
-	*globals
-	etcdctl bool // called by that name: as etcd's client, where the two differ
-	command *command
-	endless bool // with its flags, the command runs until Ctrl-C, which is success
-	limit   timeLimit
-	given   map[string]bool
-	local   localSearch
-	doubted atomic.Bool // the outcome of one of the command's writes is unknown
-	// warned is the last warning. foundNothing: the directory that the command read was empty.
-	warned       atomic.Pointer[string]
-	foundNothing bool
-	at           *undo.Moment // that --at names, or nil
-	terminal     *terminal    // what out writes to, if that is one
-	errTerminal  *terminal    // the same for err
-	escaped      bool         // keys and values are shown as cell writes them
-	in           io.Reader
-	out          *bufio.Writer // flushed when the command ends, and before it waits
-	err          io.Writer
+	*console
+	globals
+	in    io.Reader       // standard input; read it inside awaitInput
+	given map[string]bool // the names of the flags on the command line
+	at    *undo.Moment    // the value of --at, or nil
+
+	command      string // the name of the command
+	limit        timeLimit
+	local        localSearch
+	doubted      atomic.Bool // the outcome of one of the command's writes is unknown
+	foundNothing bool        // the directory that the command read was empty
 }
+
+// newSession returns a session whose flags are still to be defined and parsed.
+func newSession(con *console, stdin io.Reader) *session {
+	return &session{console: con, in: stdin, given: map[string]bool{}}
+}
+
+// outcomeUnknown reports whether one of the command's writes may or may not have happened.
+func (s *session) outcomeUnknown() bool { return s.doubted.Load() }
 
 // variable reads PANDO_NAME, unless that is the server's, or ETCDCTL_NAME.
 func (s *session) variable(name string) string {

@@ -20,7 +20,7 @@ func TestConnectionFlags(t *testing.T) {
 			t.Setenv("PANDO_"+name, "")
 			t.Setenv("ETCDCTL_"+name, c.variables["ETCDCTL_"+name])
 		}
-		s := session{globals: &c.given}
+		s := session{console: &console{}, globals: c.given}
 		if got := commandLine(s.connectionFlags()); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}

@@ -250,7 +250,7 @@ func (u *undoing) confirm(ctx context.Context) error {
 		return err
 	}
 	fmt.Fprint(u.err, "Go ahead? [y/N] ")
-	line, _ := awaitInput(&u.limit, u.readLine) // no answer means no
+	line, _ := awaitInput(u.session, u.readLine) // no answer means no
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -324,7 +324,7 @@ func (u *undoing) command(before uint64) string {
 // undoProgress is progress, which writes a line for each tenth of a long undo where there is no
 // terminal: somebody waits for it.
 func (u *undoing) undoProgress(steps int) func() {
-	if u.errTerminal != nil || steps < 1000 {
+	if u.errIsTerminal() || steps < 1000 {
 		return u.progress("undoing", steps)
 	}
 	done := 0

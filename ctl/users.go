@@ -15,8 +15,8 @@ import (
 // accountAction carries a command out for one user or role.
 type accountAction func(ctx context.Context, s *session, c keyspace.Accounts, name string) error
 
-func onUser(do accountAction) definition { return noFlags(named("username", do)) }
-func onRole(do accountAction) definition { return noFlags(named("role name", do)) }
+func onUser(do accountAction) action { return named("username", do) }
+func onRole(do accountAction) action { return named("role name", do) }
 
 func named(kind string, do accountAction) action {
 	return func(ctx context.Context, s *session, words []string) error {
@@ -58,7 +58,9 @@ func list(names func(keyspace.Accounts, context.Context) ([]string, error)) acti
 func userList(*flags) action { return list(keyspace.Accounts.Users) }
 func roleList(*flags) action { return list(keyspace.Accounts.Roles) }
 
-func userGet(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+func userGet(*flags) action { return onUser(showUser) }
+
+func showUser(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 	u, err := c.User(ctx, name)
 	if err != nil {
 		return err
@@ -70,7 +72,9 @@ func userGet(ctx context.Context, s *session, c keyspace.Accounts, name string) 
 	})
 }
 
-func userAdd(ctx context.Context, s *session, c keyspace.Accounts, given string) error {
+func userAdd(*flags) action { return onUser(addUser) }
+
+func addUser(ctx context.Context, s *session, c keyspace.Accounts, given string) error {
 	name, password, complete := strings.Cut(given, ":")
 	if _, err := c.User(ctx, name); err == nil {
 		return usage("User " + name + " already exists")
@@ -84,11 +88,15 @@ func userAdd(ctx context.Context, s *session, c keyspace.Accounts, given string)
 	return s.acknowledge(c.AddUser(ctx, name, password), "User "+name+" created")
 }
 
-func userRemove(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+func userRemove(*flags) action { return onUser(removeUser) }
+
+func removeUser(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 	return s.acknowledge(c.RemoveUser(ctx, name), "User "+name+" removed")
 }
 
-func userPasswd(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+func userPasswd(*flags) action { return onUser(changePassword) }
+
+func changePassword(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 	if _, err := c.User(ctx, name); err != nil {
 		return err
 	}
@@ -118,7 +126,9 @@ func changeRoles(f *flags, change func(keyspace.Accounts, context.Context, strin
 	}
 }
 
-func roleGet(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+func roleGet(*flags) action { return onRole(showRole) }
+
+func showRole(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 	r, err := c.Role(ctx, name)
 	if err != nil {
 		return err
@@ -136,14 +146,18 @@ func roleGet(ctx context.Context, s *session, c keyspace.Accounts, name string) 
 	})
 }
 
-func roleAdd(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+func roleAdd(*flags) action { return onRole(addRole) }
+
+func addRole(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 	if _, err := c.Role(ctx, name); err == nil {
 		return usage("Role " + name + " already exists")
 	}
 	return s.acknowledge(c.AddRole(ctx, name), "Role "+name+" created")
 }
 
-func roleRemove(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
+func roleRemove(*flags) action { return onRole(removeRole) }
+
+func removeRole(ctx context.Context, s *session, c keyspace.Accounts, name string) error {
 	return s.acknowledge(c.RemoveRole(ctx, name), "Role "+name+" removed")
 }
 
@@ -200,12 +214,13 @@ func canonical(key string) string {
 }
 
 func authEnable(ctx context.Context, s *session, words []string) error {
-	return s.switchAuth(ctx, words, target{key: keyspace.Root, auth: true}, s.enableAuth, "Authentication Enabled")
+	enable := func(c keyspace.Accounts, ctx context.Context) error { return s.enableAuth(ctx, c) }
+	return s.switchAuth(ctx, words, target{key: keyspace.Root, auth: true}, enable, "Authentication Enabled")
 }
 
 // enableAuth switches v2's passwords on, and says what clients without one may still do. The role
 // guest is read first, because afterwards that takes a password.
-func (s *session) enableAuth(c keyspace.Accounts, ctx context.Context) error {
+func (s *session) enableAuth(ctx context.Context, c keyspace.Accounts) error {
 	open := client.Grants{Read: []string{"/*"}, Write: []string{"/*"}} // of the guest that the server makes
 	if s.etcdctl || s.v3 {
 		return c.EnableAuth(ctx) // scripts compare etcdctl's output, and v3 has no guest
