@@ -14,7 +14,11 @@ import (
 
 	"pando/client"
 	"pando/config"
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/session"
 	"pando/internal/cli/tasks"
 )
 
@@ -49,15 +53,15 @@ complete -c NAME -f -a '(__NAME_complete)'
 `,
 }
 
-func completion(_ context.Context, s *session, words []string) error {
+func completion(_ context.Context, s *session.Session, words []string) error {
 	script := ""
 	if len(words) == 1 {
 		script = completions[words[0]]
 	}
 	if script == "" {
-		return usage("Error:  the name of a shell is required: bash, zsh or fish")
+		return exit.Usage("Error:  the name of a shell is required: bash, zsh or fish")
 	}
-	fmt.Fprint(s.out, strings.ReplaceAll(script, "NAME", s.name()))
+	fmt.Fprint(s.Out, strings.ReplaceAll(script, "NAME", s.Program()))
 	return nil
 }
 
@@ -65,31 +69,31 @@ func completion(_ context.Context, s *session, words []string) error {
 const completePatience = time.Second
 
 // complete prints what the last word may become, a line each.
-func complete(f *flags) action {
+func complete(f *flags.Set) session.Action {
 	bash := f.Bool("bash", false, "the words are a command line, and the end of it that bash replaces")
-	return func(ctx context.Context, s *session, words []string) error {
+	return func(ctx context.Context, s *session.Session, words []string) error {
 		var found []string
 		switch {
 		case !*bash:
-			found = s.candidates(ctx, words)
+			found = candidates(ctx, s, words)
 		case len(words) == 2:
-			found = s.bashCandidates(ctx, words[0], words[1])
+			found = bashCandidates(ctx, s, words[0], words[1])
 		}
 		for _, word := range found {
-			fmt.Fprintln(s.out, word)
+			fmt.Fprintln(s.Out, word)
 		}
 		return nil
 	}
 }
 
 // bashCandidates returns the quoted texts that may replace the end of a command line.
-func (s *session) bashCandidates(ctx context.Context, line, end string) (texts []string) {
+func bashCandidates(ctx context.Context, s *session.Session, line, end string) (texts []string) {
 	kept, ok := strings.CutSuffix(line, end)
 	if !ok {
 		return nil
 	}
 	beginning := splitBash(kept)
-	for _, word := range s.candidates(ctx, splitBash(line).words[1:]) {
+	for _, word := range candidates(ctx, s, splitBash(line).words[1:]) {
 		if text, ok := beginning.ending(word); ok {
 			texts = append(texts, text)
 		}
@@ -98,41 +102,41 @@ func (s *session) bashCandidates(ctx context.Context, line, end string) (texts [
 }
 
 // candidates returns what the last word may become.
-func (s *session) candidates(ctx context.Context, words []string) (found []string) {
+func candidates(ctx context.Context, s *session.Session, words []string) (found []string) {
 	if len(words) == 0 {
 		return nil
 	}
 	before, last := words[:len(words)-1], words[len(words)-1]
-	global := s.defineFlags() // those of the line that is completed
+	global := s.DefineFlags() // those of the line that is completed
 	cmd := (*command)(nil)
 	if global.Parse(before) == nil {
 		cmd = find(global.Args())
 	}
 	for _, word := range before {
 		if strings.HasPrefix(word, "-") {
-			s.given[flagName(word)] = true
+			s.Given[flags.Name(word)] = true
 		}
 	}
-	s.v3 = s.v3 || slices.Contains(before, "--v3")
+	s.V3 = s.V3 || slices.Contains(before, "--v3")
 	switch isFlag := strings.HasPrefix(last, "-"); {
-	case isFlag && !s.etcdctl && mayStartServer(before):
+	case isFlag && !s.Etcdctl && mayStartServer(before):
 		found = config.FlagNames()
 		if global.NArg() == 0 { // a command of the client may still follow
-			found = slices.Compact(slices.Sorted(slices.Values(append(found, s.flagNames(nil)...))))
+			found = slices.Compact(slices.Sorted(slices.Values(append(found, flagNames(s.Console, nil)...))))
 		}
-	case global.NArg() > 0 && !isCommand(global.Args()) && !s.etcdctl: // it has other flags than the client
+	case global.NArg() > 0 && !isCommand(global.Args()) && !s.Etcdctl: // it has other flags than the client
 	case isFlag:
-		found = s.flagNames(cmd)
+		found = flagNames(s.Console, cmd)
 	case cmd == nil:
-		found = s.commandWords(global.Args())
+		found = commandWords(s.Console, global.Args())
 	case cmd.takesKey():
-		f := newFlags("")
+		f := flags.New("")
 		cmd.define(f)
-		f.inherit(global)
-		_, _ = f.parse(global.Args(), 0) // --endpoints may follow the command
+		f.Inherit(global)
+		_, _ = f.ParseWords(global.Args(), 0) // --endpoints may follow the command
 		ctx, cancel := context.WithTimeout(ctx, completePatience)
 		defer cancel()
-		found = slices.DeleteFunc(s.keysBelow(ctx, last), misleads)
+		found = slices.DeleteFunc(keysBelow(ctx, s, last), misleads)
 	}
 	return slices.DeleteFunc(found, func(word string) bool { return !strings.HasPrefix(word, last) })
 }
@@ -142,7 +146,7 @@ func mayStartServer(words []string) bool {
 	if len(words) == 0 || words[0] == "serve" {
 		return true
 	}
-	return strings.HasPrefix(words[0], "-") && config.IsFlag(flagName(words[0])) && !Wants(words)
+	return strings.HasPrefix(words[0], "-") && config.IsFlag(flags.Name(words[0])) && !Wants(words)
 }
 
 // misleads reports whether a key would be read as a flag or as several keys, or would control the
@@ -161,16 +165,16 @@ func (c *command) takesKey() bool {
 	return false
 }
 
-func (s *session) flagNames(cmd *command) []string {
-	f := newFlags("")
+func flagNames(con *console.Console, cmd *command) []string {
+	f := flags.New("")
 	if cmd != nil {
 		cmd.define(f)
 	}
-	global := globalFlags()
-	f.inherit(global)
+	global := session.GlobalFlags()
+	f.Inherit(global)
 	var names []string
 	f.VisitAll(func(fl *flag.Flag) {
-		if s.offers(cmd, fl) {
+		if offers(con, cmd, fl) {
 			names = append(names, "--"+fl.Name)
 		}
 	})
@@ -178,18 +182,18 @@ func (s *session) flagNames(cmd *command) []string {
 }
 
 // commandWords are the first words of commands or, behind `member` and the like, the second ones.
-func (s *session) commandWords(before []string) []string {
+func commandWords(con *console.Console, before []string) []string {
 	var words []string
 	for _, name := range Names() {
 		first, second, _ := strings.Cut(name, " ")
 		switch {
 		case len(before) == 0:
 			words = append(words, first)
-		case len(before) == 1 && before[0] == first && second != "" && !s.lacks(name):
+		case len(before) == 1 && before[0] == first && second != "" && !lacks(con, name):
 			words = append(words, second)
 		}
 	}
-	if len(before) == 0 && !s.etcdctl {
+	if len(before) == 0 && !con.Etcdctl {
 		isListed := func(word string) bool { return slices.Contains(words, word) }
 		words = append(words, slices.DeleteFunc(tasks.Words(), isListed)...)
 	}
@@ -200,31 +204,31 @@ func (s *session) commandWords(before []string) []string {
 const maxCompletions = 10_000
 
 // keysBelow lists the directory that a half-written key is in.
-func (s *session) keysBelow(ctx context.Context, begun string) (keys []string) {
-	dir := path.Dir(slashed(begun) + "x")
+func keysBelow(ctx context.Context, s *session.Session, begun string) (keys []string) {
+	dir := path.Dir(session.Slashed(begun) + "x")
 	o := keyspace.ReadOptions{GetOptions: client.GetOptions{Sorted: true}, NoValues: true}
-	if s.v3 {
+	if s.V3 {
 		dir = cmp.Or(begun[:strings.LastIndex(begun, "/")+1], keyspace.Root)
 		o.First, o.Last = begun, begun+"\xff"
 	}
-	c, err := s.newClient()
+	c, err := s.NewClient()
 	if err != nil {
 		return nil
 	}
-	_ = s.through(ctx, c, false, target{}, func(space keyspace.Space) error { // a shell has no place for errors
+	_ = s.WithSpaceOf(ctx, c, false, session.Target{}, func(space keyspace.Space) error { // a shell has no place for errors
 		l, err := space.Read(ctx, dir, o)
 		if err != nil {
 			return err
 		}
 		for e, err := range l.Below {
-			if err != nil || s.v3 && len(keys) == maxCompletions {
+			if err != nil || s.V3 && len(keys) == maxCompletions {
 				return err
 			}
-			key := s.shown(e.Key)
+			key := s.FormatKey(e.Key)
 			if e.Dir {
 				key += "/"
 			}
-			if !s.v3 && !strings.HasPrefix(begun, "/") {
+			if !s.V3 && !strings.HasPrefix(begun, "/") {
 				key = strings.TrimPrefix(key, "/")
 			}
 			keys = append(keys, key)

@@ -9,42 +9,46 @@ import (
 	"strings"
 
 	"pando/config"
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/session"
 	"pando/internal/cli/tasks"
 )
 
 // synopsis is how a command is called.
-func (s *session) synopsis(c *command) string {
-	return strings.TrimRight(s.name()+" "+c.name+" [flags] "+c.words, " ")
+func synopsis(con *console.Console, c *command) string {
+	return strings.TrimRight(con.Program()+" "+c.name+" [flags] "+c.words, " ")
 }
 
 // explain answers COMMAND --help.
-func (s *session) explain(c *command, f *flags) {
-	fmt.Fprintf(s.out, "%s: %s\n\nusage: %s\n", c.name, c.about, s.synopsis(c))
+func explain(con *console.Console, c *command, f *flags.Set) {
+	fmt.Fprintf(con.Out, "%s: %s\n\nusage: %s\n", c.name, c.about, synopsis(con, c))
 	if c.example != "" {
-		fmt.Fprintf(s.out, "\nExamples:\n  %s\n", strings.ReplaceAll(c.example, "\n", "\n  "))
+		fmt.Fprintf(con.Out, "\nExamples:\n  %s\n", strings.ReplaceAll(c.example, "\n", "\n  "))
 	}
-	global := globalFlags()
+	global := session.GlobalFlags()
 	own, common := &strings.Builder{}, &strings.Builder{}
 	f.VisitAll(func(fl *flag.Flag) {
-		if !s.offers(c, fl) {
+		if !offers(con, c, fl) {
 			return
 		}
 		to := own
-		if g := global.Lookup(fl.Name); g != nil && g.Usage == fl.Usage && (fl.Name != "v3" || s.etcdctl) {
+		if g := global.Lookup(fl.Name); g != nil && g.Usage == fl.Usage && (fl.Name != "v3" || con.Etcdctl) {
 			to = common
 		}
-		explainFlag(to, fl, f.short[fl.Name]+global.short[fl.Name])
+		explainFlag(to, fl, f.Short[fl.Name]+global.Short[fl.Name])
 	})
 	if own.Len() > 0 {
-		fmt.Fprintf(s.out, "\nFlags:\n%s", own)
+		fmt.Fprintf(con.Out, "\nFlags:\n%s", own)
 	}
-	fmt.Fprintf(s.out, "\nFlags of every command:\n%s", common)
+	fmt.Fprintf(con.Out, "\nFlags of every command:\n%s", common)
 }
 
 // offers reports whether help and completion show a flag for a command, which may be nil. Other names
 // of a flag have no text of their own.
-func (s *session) offers(c *command, fl *flag.Flag) bool {
-	if c == nil || s.etcdctl {
+func offers(con *console.Console, c *command, fl *flag.Flag) bool {
+	if c == nil || con.Etcdctl {
 		return fl.Usage != ""
 	}
 	return fl.Usage != "" && fl.Name != "version" && (fl.Name != "v3" || c.v3)
@@ -57,21 +61,21 @@ func explainFlag(to *strings.Builder, fl *flag.Flag, short string) {
 	if short != "" {
 		name = "-" + short + ", " + name
 	}
-	if what != "" && !isBool(fl) {
+	if what != "" && !flags.IsBool(fl) {
 		name += " <" + strings.ToLower(what) + ">"
 	}
 	fmt.Fprintf(to, "  %s\n        %s\n", name, text)
 }
 
-// overview lists commands.
-func (s *session) overview(to io.Writer, list []*command) {
-	fmt.Fprintf(to, "usage: %s [flags] COMMAND [flags] ...\n\n", s.name())
+// listCommands lists commands.
+func listCommands(con *console.Console, to io.Writer, list []*command) {
+	fmt.Fprintf(to, "usage: %s [flags] COMMAND [flags] ...\n\n", con.Program())
 	for _, c := range list {
-		if c.about != "" && !s.lacks(c.name) {
+		if c.about != "" && !lacks(con, c.name) {
 			fmt.Fprintf(to, "  %-16s %s\n", c.name, c.about)
 		}
 	}
-	fmt.Fprintf(to, "\n%s COMMAND --help explains a command.\n", s.name())
+	fmt.Fprintf(to, "\n%s COMMAND --help explains a command.\n", con.Program())
 }
 
 // group returns the commands of two words that begin with this one.
@@ -85,42 +89,42 @@ func group(word string) (found []*command) {
 }
 
 // withoutCommand answers a command line that names no command.
-func (s *session) withoutCommand(words []string) int {
+func withoutCommand(s *session.Session, words []string) int {
 	switch {
-	case s.version, len(words) > 0 && words[0] == "version":
-		fmt.Fprintf(s.out, "%s version %s\n", s.name(), config.EtcdVersion)
+	case s.Version, len(words) > 0 && words[0] == "version":
+		fmt.Fprintf(s.Out, "%s version %s\n", s.Program(), config.EtcdVersion)
 	case len(words) > 0 && group(words[0]) != nil:
 		if len(words) > 1 && words[1] != "help" {
-			fmt.Fprintf(s.err, "%s: unknown command %q\n", s.name(), words[0]+" "+words[1])
-			s.referToV3(words[0] + " " + words[1])
-			s.overview(s.err, group(words[0]))
-			return statusUsage
+			fmt.Fprintf(s.Err, "%s: unknown command %q\n", s.Program(), words[0]+" "+words[1])
+			referToV3(s.Console, words[0]+" "+words[1])
+			listCommands(s.Console, s.Err, group(words[0]))
+			return exit.StatusUsage
 		}
-		s.overview(s.out, group(words[0]))
-	case len(words) == 0, s.help && !slices.Contains(onlyInV3, words[0]), words[0] == "help":
-		if s.etcdctl {
-			s.overview(s.out, commands())
-			fmt.Fprintln(s.out, "These are the commands of the v2 API. Set ETCDCTL_API=3 for those of the v3 API.")
+		listCommands(s.Console, s.Out, group(words[0]))
+	case len(words) == 0, s.Help && !slices.Contains(onlyInV3, words[0]), words[0] == "help":
+		if s.Etcdctl {
+			listCommands(s.Console, s.Out, commands())
+			fmt.Fprintln(s.Out, "These are the commands of the v2 API. Set ETCDCTL_API=3 for those of the v3 API.")
 		} else {
-			tasks.List(s.out, Commands)
+			tasks.List(s.Out, Commands)
 		}
 	default:
 		advice := ""
 		near := slices.DeleteFunc(nearest(words[0]), func(quoted string) bool {
-			return s.lacks(strings.Trim(quoted, `"`))
+			return lacks(s.Console, strings.Trim(quoted, `"`))
 		})
 		if len(near) > 0 && !slices.Contains(onlyInV3, words[0]) {
 			advice = ", did you mean " + strings.Join(near, " or ") + "?"
 		}
-		fmt.Fprintf(s.err, "%s: unknown command %q%s\n", s.name(), words[0], advice)
-		s.referToV3(words[0])
-		fmt.Fprintf(s.err, "More: %s --help\n", s.name())
-		return statusUsage
+		fmt.Fprintf(s.Err, "%s: unknown command %q%s\n", s.Program(), words[0], advice)
+		referToV3(s.Console, words[0])
+		fmt.Fprintf(s.Err, "More: %s --help\n", s.Program())
+		return exit.StatusUsage
 	}
-	if s.flush() != nil {
-		return statusUsage
+	if s.Flush() != nil {
+		return exit.StatusUsage
 	}
-	return statusOK
+	return exit.StatusOK
 }
 
 // onlyInV3 are the commands and flags by which a line that was written for etcd's v3 client is
@@ -152,34 +156,34 @@ var counterparts = map[string]struct{ flag, advice string }{
 
 // hintAtFlag says what to use in place of an unknown flag. cmd is nil for a flag before the command.
 // A line for etcdctl with such a flag was written for v3's keys, so it has to go to the v3 client.
-func (s *session) hintAtFlag(cmd *command, unknown string) {
-	global := globalFlags()
-	f := newFlags("")
+func hintAtFlag(con *console.Console, cmd *command, unknown string) {
+	global := session.GlobalFlags()
+	f := flags.New("")
 	if cmd != nil {
 		cmd.define(f)
 	}
-	f.inherit(global)
+	f.Inherit(global)
 	counterpart := counterparts[unknown]
-	if s.etcdctl || f.Lookup(counterpart.flag) == nil {
-		s.referToV3("--" + unknown)
+	if con.Etcdctl || f.Lookup(counterpart.flag) == nil {
+		referToV3(con, "--"+unknown)
 		return
 	}
-	fmt.Fprintln(s.err, counterpart.advice)
+	fmt.Fprintln(con.Err, counterpart.advice)
 }
 
 // referToV3 says how to get the v3 client, if it has the command or flag that was refused.
-func (s *session) referToV3(refused string) {
+func referToV3(con *console.Console, refused string) {
 	if !slices.Contains(onlyInV3, refused) {
 		return
 	}
 	how := "set ETCDCTL_API=3"
-	if !s.etcdctl {
+	if !con.Etcdctl {
 		how = "call this program by the name etcdctl, with ETCDCTL_API=3"
 	}
 	if len(refused) == len("--w") && strings.HasPrefix(refused, "--") {
 		refused = refused[1:]
 	}
-	fmt.Fprintf(s.err, "%q belongs to the client of the v3 API: %s\n", refused, how)
+	fmt.Fprintf(con.Err, "%q belongs to the client of the v3 API: %s\n", refused, how)
 }
 
 // nearest returns the commands that somebody may have meant: `auth` alone is the beginning of two.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"pando/internal/history/audit"
 )
@@ -118,4 +119,14 @@ func Flags(to io.Writer, f *flag.FlagSet) {
 	f.SetOutput(&text)
 	f.PrintDefaults()
 	fmt.Fprint(to, regexp.MustCompile(`(?m)^  -(\S\S)`).ReplaceAllString(text.String(), "  --$1"))
+}
+
+// WithKey adds a key to a result. A key that is not UTF-8 is in base64.
+func WithKey(key string, result Object) Object {
+	if utf8.ValidString(key) {
+		result["key"] = key
+	} else {
+		result["key64"] = []byte(key)
+	}
+	return result
 }

@@ -1,0 +1,277 @@
+package admincmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"pando/client"
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/output"
+	"pando/internal/cli/session"
+)
+
+// accountAction carries a command out for one user or role.
+type accountAction func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error
+
+func onUser(do accountAction) session.Action { return named("username", do) }
+
+func onRole(do accountAction) session.Action { return named("role name", do) }
+
+func named(kind string, do accountAction) session.Action {
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if len(words) != 1 {
+			return exit.Usage("Please provide a " + kind)
+		}
+		return s.WithSpace(ctx, session.Target{}, func(space keyspace.Space) error { return do(ctx, s, space.Accounts(), words[0]) })
+	}
+}
+
+// acknowledge prints a line if a change has succeeded, and returns its error otherwise.
+func acknowledge(con *console.Console, err error, line string) error {
+	if err == nil {
+		err = con.ShowLine(output.Object{"message": line}, line)
+	}
+	return err
+}
+
+// list prints names, a line each.
+func list(names func(keyspace.Accounts, context.Context) ([]string, error)) session.Action {
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if err := noWords(words); err != nil {
+			return err
+		}
+		return s.WithSpace(ctx, session.Target{}, func(space keyspace.Space) error {
+			all, err := names(space.Accounts(), ctx)
+			if err != nil {
+				return err
+			}
+			return s.Show(output.List(all), func() {
+				for _, name := range all {
+					fmt.Fprintln(s.Out, s.OneLine(name))
+				}
+			})
+		})
+	}
+}
+
+func UserList(*flags.Set) session.Action { return list(keyspace.Accounts.Users) }
+
+func RoleList(*flags.Set) session.Action { return list(keyspace.Accounts.Roles) }
+
+func UserGet(*flags.Set) session.Action { return onUser(showUser) }
+
+func showUser(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+	u, err := c.User(ctx, name)
+	if err != nil {
+		return err
+	}
+	// etcd's client has as many blanks more in front of the roles as there are roles.
+	roles := strings.Repeat(" ", len(u.Roles)) + s.OneLine(strings.Join(u.Roles, " "))
+	return s.Show(output.Object{"user": u.Name, "roles": output.List(u.Roles)}, func() {
+		fmt.Fprintf(s.Out, "User: %s\nRoles: %s\n", u.Name, roles)
+	})
+}
+
+func UserAdd(*flags.Set) session.Action { return onUser(addUser) }
+
+func addUser(ctx context.Context, s *session.Session, c keyspace.Accounts, given string) error {
+	name, password, complete := strings.Cut(given, ":")
+	if _, err := c.User(ctx, name); err == nil {
+		return exit.Usage("User " + name + " already exists")
+	}
+	if !complete {
+		var err error
+		if password, err = s.AskPassword("New password: "); err != nil {
+			return fmt.Errorf("Error reading password: %w", err)
+		}
+	}
+	return acknowledge(s.Console, c.AddUser(ctx, name, password), "User "+name+" created")
+}
+
+func UserRemove(*flags.Set) session.Action { return onUser(removeUser) }
+
+func removeUser(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+	return acknowledge(s.Console, c.RemoveUser(ctx, name), "User "+name+" removed")
+}
+
+func UserPasswd(*flags.Set) session.Action { return onUser(changePassword) }
+
+func changePassword(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+	if _, err := c.User(ctx, name); err != nil {
+		return err
+	}
+	password, err := s.AskPassword("New password: ")
+	if err != nil {
+		return fmt.Errorf("Error reading password: %w", err)
+	}
+	return acknowledge(s.Console, c.SetPassword(ctx, name, password), "Password updated")
+}
+
+func UserGrant(f *flags.Set) session.Action { return changeRoles(f, keyspace.Accounts.GrantUser) }
+
+func UserRevoke(f *flags.Set) session.Action { return changeRoles(f, keyspace.Accounts.RevokeUser) }
+
+func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, string, []string) error) session.Action {
+	roles := f.String("roles", "", "`Names` of roles, separated by commas.")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		names := strings.FieldsFunc(*roles, func(r rune) bool { return r == ',' || r == ' ' })
+		if len(names) == 0 {
+			return exit.Usage("No roles specified; please use `-roles`")
+		}
+		return named("username", func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+			if _, err := c.User(ctx, name); err != nil {
+				return err
+			}
+			return acknowledge(s.Console, change(c, ctx, name, names), "User "+name+" updated")
+		})(ctx, s, words)
+	}
+}
+
+func RoleGet(*flags.Set) session.Action { return onRole(showRole) }
+
+func showRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+	r, err := c.Role(ctx, name)
+	if err != nil {
+		return err
+	}
+	read, write := output.List(r.Permissions.KV.Read), output.List(r.Permissions.KV.Write)
+	return s.Show(output.Object{"role": r.Role, "read": read, "write": write}, func() {
+		fmt.Fprintf(s.Out, "Role: %s\nKV Read:\n", r.Role)
+		for _, pattern := range read {
+			fmt.Fprintf(s.Out, "\t%s\n", s.OneLine(pattern))
+		}
+		fmt.Fprintln(s.Out, "KV Write:")
+		for _, pattern := range write {
+			fmt.Fprintf(s.Out, "\t%s\n", s.OneLine(pattern))
+		}
+	})
+}
+
+func RoleAdd(*flags.Set) session.Action { return onRole(addRole) }
+
+func addRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+	if _, err := c.Role(ctx, name); err == nil {
+		return exit.Usage("Role " + name + " already exists")
+	}
+	return acknowledge(s.Console, c.AddRole(ctx, name), "Role "+name+" created")
+}
+
+func RoleRemove(*flags.Set) session.Action { return onRole(removeRole) }
+
+func removeRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+	return acknowledge(s.Console, c.RemoveRole(ctx, name), "Role "+name+" removed")
+}
+
+func RoleGrant(f *flags.Set) session.Action { return changeRights(f, keyspace.Accounts.GrantRole) }
+
+func RoleRevoke(f *flags.Set) session.Action { return changeRights(f, keyspace.Accounts.RevokeRole) }
+
+func changeRights(f *flags.Set, change func(keyspace.Accounts, context.Context, string, client.Grants) error) session.Action {
+	pattern := f.String("path", "", "`Key`, or the beginning of keys followed by *.")
+	read := f.Bool("read", false, "To read.")
+	write := f.Bool("write", false, "To write.")
+	both := f.Bool("readwrite", false, "To read and to write.")
+	f.Alias("readwrite", "rw")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		rights, err := rightsOf(s.Console, *pattern, *read, *write, *both)
+		if err != nil {
+			return exit.Usage(err.Error())
+		}
+		return named("role name", func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+			if _, err := c.Role(ctx, name); err != nil {
+				return err
+			}
+			return acknowledge(s.Console, change(c, ctx, name, rights), "Role "+name+" updated")
+		})(ctx, s, words)
+	}
+}
+
+func rightsOf(con *console.Console, pattern string, read, write, both bool) (client.Grants, error) {
+	if pattern == "" {
+		return client.Grants{}, errors.New("No path specified; please use `-path`")
+	}
+	if clean := canonical(pattern); clean != pattern && !con.V3 {
+		return client.Grants{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
+	}
+	if !flags.ExactlyOne(read, write, both) {
+		return client.Grants{}, errors.New("Please specify exactly one of -read, -write or -readwrite")
+	}
+	var g client.Grants
+	if read || both {
+		g.Read = []string{pattern}
+	}
+	if write || both {
+		g.Write = []string{pattern}
+	}
+	return g, nil
+}
+
+// canonical is a key with one slash in front and none too many. One at the end stays.
+func canonical(key string) string {
+	clean := path.Clean("/" + key)
+	if strings.HasSuffix(key, "/") && clean != "/" {
+		clean += "/"
+	}
+	return clean
+}
+
+func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
+	enable := func(c keyspace.Accounts, ctx context.Context) error { return enableAuth(ctx, s.Console, c) }
+	return switchAuth(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, enable, "Authentication Enabled")
+}
+
+// enableAuth switches v2's passwords on, and says what clients without one may still do. The role
+// guest is read first, because afterwards that takes a password.
+func enableAuth(ctx context.Context, con *console.Console, c keyspace.Accounts) error {
+	open := client.Grants{Read: []string{"/*"}, Write: []string{"/*"}} // of the guest that the server makes
+	if con.Etcdctl || con.V3 {
+		return c.EnableAuth(ctx) // scripts compare etcdctl's output, and v3 has no guest
+	}
+	if guest, err := c.Role(ctx, "guest"); err == nil {
+		open = guest.Permissions.KV
+	}
+	err := c.EnableAuth(ctx)
+	if err == nil && len(open.Read)+len(open.Write) > 0 {
+		fmt.Fprintf(con.Err, "Clients without a password have the role guest, and may still read %q and write %q.\n"+
+			"To keep them out: pando --username root role remove guest\n", open.Read, open.Write)
+	}
+	return err
+}
+
+func AuthDisable(ctx context.Context, s *session.Session, words []string) error {
+	return switchAuth(ctx, s, words, session.Target{Key: keyspace.Root}, keyspace.Accounts.DisableAuth,
+		"Authentication Disabled")
+}
+
+func switchAuth(ctx context.Context, s *session.Session, words []string, at session.Target,
+	change func(keyspace.Accounts, context.Context) error, done string) error {
+	if err := noWords(words); err != nil {
+		return err
+	}
+	return s.WithSpace(ctx, at, func(space keyspace.Space) error {
+		return acknowledge(s.Console, change(space.Accounts(), ctx), done)
+	})
+}
+
+func AuthStatus(ctx context.Context, s *session.Session, words []string) error {
+	if err := noWords(words); err != nil {
+		return err
+	}
+	return s.WithSpace(ctx, session.Target{Auth: true}, func(space keyspace.Space) error {
+		enabled, err := space.Accounts().AuthEnabled(ctx)
+		if err != nil {
+			return err
+		}
+		line := "Authentication Disabled"
+		if enabled {
+			line = "Authentication Enabled"
+		}
+		return s.ShowLine(output.Object{"enabled": enabled}, line)
+	})
+}

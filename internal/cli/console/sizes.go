@@ -1,0 +1,42 @@
+package console
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	humanize "github.com/dustin/go-humanize"
+
+	"pando/internal/cli/output"
+)
+
+// Size is how many bytes of names and values there are at and below a key.
+type Size struct {
+	Key   string
+	Bytes uint64
+	Keys  int
+}
+
+// MarshalJSON implements json.Marshaler.
+func (sum Size) MarshalJSON() ([]byte, error) {
+	return json.Marshal(output.WithKey(sum.Key, output.Object{"bytes": sum.Bytes, "keys": sum.Keys}))
+}
+
+func (sum *Size) Add(part Size) { sum.Bytes, sum.Keys = sum.Bytes+part.Bytes, sum.Keys+part.Keys }
+
+func Largest(all []Size, top int) []Size {
+	slices.SortFunc(all, func(a, b Size) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Key, b.Key))
+	})
+	if top > 0 && len(all) > top {
+		return all[:top]
+	}
+	return output.List(all)
+}
+
+func (c *Console) PrintSizes(all []Size, shown func(key string) string) {
+	for _, one := range all {
+		fmt.Fprintf(c.Out, "%10s %8d keys  %s\n", humanize.IBytes(one.Bytes), one.Keys, c.OneLine(shown(one.Key)))
+	}
+}

@@ -1,0 +1,132 @@
+package flags
+
+import (
+	"errors"
+	"flag"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"pando/internal/cli/undo"
+	durations "pando/internal/host/duration"
+)
+
+// Set are those of one command, with a second name for some of them.
+type Set struct {
+	*flag.FlagSet
+	Short map[string]string // flag → the letter that stands for it too
+
+	WordsAfterDashes int // how many words parse has found after "--"
+}
+
+func New(name string) *Set {
+	f := &Set{FlagSet: flag.NewFlagSet(name, flag.ContinueOnError), Short: map[string]string{}}
+	f.SetOutput(io.Discard) // the caller prints the error
+	f.Usage = func() {}
+	return f
+}
+
+// Alias gives a flag another name.
+func (f *Set) Alias(name, other string) {
+	f.Var(f.Lookup(name).Value, other, "")
+	if len(other) == 1 {
+		f.Short[name] = other
+	}
+}
+
+// TTL defines --ttl.
+func (f *Set) TTL() *Duration {
+	var d Duration
+	f.Var(&d, "ttl", "`Seconds` until the key expires, or 30s, 5m, 7d. 0: never.")
+	return &d
+}
+
+// Duration is a flag.Value: whole seconds, as etcd's client has them, or a number with a unit.
+type Duration time.Duration
+
+func (d *Duration) String() string { return time.Duration(*d).String() }
+
+func (d *Duration) Set(text string) error {
+	value, err := durations.Parse(text, time.Second)
+	if err != nil {
+		value, err = durations.Parse(text+"s", time.Second) // 1m30
+	}
+	if err != nil {
+		return errors.New("parse error") // the words of package flag, which scripts have seen
+	}
+	*d = Duration(value)
+	return nil
+}
+
+// ExactlyOne is for flags that exclude each other.
+func ExactlyOne(given ...bool) bool {
+	first := slices.Index(given, true)
+	return first >= 0 && !slices.Contains(given[first+1:], true)
+}
+
+// negative is what looks like a flag and is a value: `set /a -5`.
+var negative = regexp.MustCompile(`^-[0-9.]+$`)
+
+// ParseWords reads flags wherever they stand between the words, and returns the words. What follows "--" are words.
+// With rest > 0 flags end behind that many words: what comes then is a command line of its own.
+func (f *Set) ParseWords(args []string, rest int) (words []string, err error) {
+	for len(args) > 0 {
+		word := args[0]
+		switch {
+		case word == "--":
+			f.WordsAfterDashes = len(args) - 1
+			return append(words, args[1:]...), nil
+		case strings.HasPrefix(word, "-") && word != "-" && !negative.MatchString(word):
+			n := Length(f.FlagSet, args)
+			if err := f.Parse(args[:n]); err != nil {
+				return nil, err
+			}
+			args = args[n:]
+		case rest > 0 && len(words) == rest:
+			return append(words, args...), nil
+		default:
+			words, args = append(words, word), args[1:]
+		}
+	}
+	return words, nil
+}
+
+// Length is how many words the flag takes that args begin with.
+func Length(set *flag.FlagSet, args []string) int {
+	name, _, inline := strings.Cut(strings.TrimLeft(args[0], "-"), "=")
+	fl := set.Lookup(name)
+	if fl == nil || inline || IsBool(fl) || len(args) == 1 {
+		return 1
+	}
+	return 2
+}
+
+func IsBool(fl *flag.Flag) bool {
+	b, ok := fl.Value.(interface{ IsBoolFlag() bool })
+	return ok && b.IsBoolFlag()
+}
+
+// Inherit adds the flags of another set, but for those that f has itself: `lock --timeout` is not the client's.
+func (f *Set) Inherit(other *Set) {
+	other.VisitAll(func(fl *flag.Flag) {
+		if f.Lookup(fl.Name) == nil {
+			f.Var(fl.Value, fl.Name, fl.Usage)
+		}
+	})
+}
+
+func Name(word string) string {
+	name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+	return name
+}
+
+// Moment defines a flag that sets a moment.
+func (f *Set) Moment(to **undo.Moment, name, usage string) {
+	f.Func(name, usage, func(text string) error {
+		m, err := undo.ParseMoment(text, time.Now())
+		*to = &m
+		return err
+	})
+}

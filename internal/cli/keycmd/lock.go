@@ -1,0 +1,82 @@
+package keycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pando/client"
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/output"
+	"pando/internal/cli/session"
+	"pando/internal/cli/v3conn"
+)
+
+// The exit statuses of `lock` and `elect` beside those of the command.
+const (
+	statusNotInTime = 124
+	statusNoServer  = 125
+	statusCannotRun = 126
+)
+
+const leaseTTL = flags.Duration(10 * time.Second)
+
+func Lock(f *flags.Set) session.Action {
+	ttl, patience := leaseTTL, flags.Duration(0)
+	f.Var(&ttl, "ttl", "`Seconds` after which the lock of a process that has died is free.")
+	f.Var(&patience, "timeout", "`Seconds` to wait for the lock, then exit 124. 0: as long as it takes.")
+	holders := f.Int("n", 1, "`Number` that may hold it at the same time.")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if len(words) == 0 || *holders < 1 || time.Duration(ttl) < time.Second {
+			return exit.Usage("Error:  the name of a lock is required, a ttl of at least 1, and -n of at least 1")
+		}
+		s.Timeout = min(s.Timeout, time.Duration(ttl)/3)
+		c, err := s.Connect(ctx)
+		if err != nil {
+			return unreachable(err)
+		}
+		waiting, cancel := ctx, context.CancelFunc(func() {})
+		if patience > 0 {
+			waiting, cancel = context.WithTimeoutCause(ctx, time.Duration(patience), errNotInTime)
+		}
+		defer cancel()
+		warnOfMissingWord(s.Console, f, words, "NAME")
+		l, err := c.Lock(waiting, words[0], client.LockOptions{TTL: time.Duration(ttl), Holders: *holders})
+		switch {
+		case errors.Is(err, errNotInTime):
+			return &exit.Error{Status: statusNotInTime, Text: exit.Text(err)}
+		case err != nil:
+			return unreachable(err)
+		}
+		defer unlock(s, l)
+		if len(words) == 1 {
+			return hold(ctx, s.Console, l, output.WithKey(l.Key, output.Object{"index": l.Index}), l.Key)
+		}
+		return runHolding(ctx, s.Console, l, time.Duration(ttl), words[1:])
+	}
+}
+
+var errNotInTime = errors.New("the lock was not free in time")
+
+func unreachable(err error) error {
+	var known *exit.Error
+	if v3conn.Unavailable(err) || errors.As(err, &known) && known.Status == exit.StatusUnreachable {
+		return exit.With(statusNoServer, err)
+	}
+	return err
+}
+
+// warnOfMissingWord notices an unset variable, as in `lock $UNSET -- nice backup`. It only warns,
+// because a script may also put "--" before a name that could begin with a dash.
+func warnOfMissingWord(con *console.Console, f *flags.Set, words []string, wanted ...string) {
+	before := len(words) - f.WordsAfterDashes
+	switch {
+	case before < len(wanted):
+		con.Warn(fmt.Sprintf("%s is missing before --, so %q is used. Is a variable unset?", wanted[before], words[before]))
+	case words[0] == "":
+		con.Warn(wanted[0] + " is empty. Is a variable unset?")
+	}
+}

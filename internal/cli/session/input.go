@@ -1,0 +1,101 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+)
+
+var ErrTotalTimeout = errors.New("the command took longer than --total-timeout")
+
+// timeLimit is --total-timeout. Its clock stops while the command waits for input.
+type timeLimit struct {
+	ctx   context.Context // the command's context, which a signal ends too
+	timer *time.Timer     // nil if there is no limit
+	end   time.Time
+}
+
+// AwaitInput returns the result of read, unless a signal comes first. A read cannot be interrupted,
+// so after a signal its goroutine ends with the process.
+func AwaitInput[T any](s *Session, read func() (T, error)) (T, error) {
+	limit := &s.limit
+	if limit.timer != nil {
+		limit.timer.Stop()
+		left := time.Until(limit.end)
+		defer func() {
+			limit.end = time.Now().Add(left)
+			limit.timer.Reset(left)
+		}()
+	}
+	var input, none T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		input, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return input, err
+	case <-limit.ctx.Done():
+		return none, context.Cause(limit.ctx)
+	}
+}
+
+// maxLine limits a password, and the answer to a question.
+const maxLine = 1 << 20
+
+// ReadLine returns a line of standard input with its line break. It reads no further, because the
+// rest may be for the next prompt, or for a program that the command runs.
+func (s *Session) ReadLine() (line []byte, err error) {
+	var next [1]byte
+	for next[0] != '\n' {
+		if len(line) == maxLine {
+			return nil, errors.New("the line on standard input is too long")
+		}
+		if _, err := io.ReadFull(s.In, next[:]); err != nil {
+			return line, err
+		}
+		line = append(line, next[0])
+	}
+	return line, nil
+}
+
+// AskPassword reads a password: from the terminal without showing it, or a line of standard input.
+func (s *Session) AskPassword(prompt string) (string, error) {
+	to := s.Err
+	// etcd's client prompts on standard output, but none of its commands writes a file there.
+	if s.Etcdctl && s.command != "backup" && s.command != "export" {
+		to = s.Out
+	}
+	fmt.Fprint(to, prompt)
+	defer func() {
+		fmt.Fprintln(to)
+		_ = s.Out.Flush() // an error shows with the next write
+	}()
+	if err := s.Out.Flush(); err != nil {
+		return "", err
+	}
+	read := s.ReadLine
+	if f, ok := s.In.(*os.File); ok {
+		fd := int(f.Fd())
+		if state, err := term.GetState(fd); err == nil {
+			defer term.Restore(fd, state) // or Ctrl-C would leave the echo off
+			read = func() ([]byte, error) { return term.ReadPassword(fd) }
+		}
+	}
+	line, err := AwaitInput(s, read)
+	if err == io.EOF && len(line) > 0 {
+		err = nil
+	}
+	if err == io.EOF && !s.Etcdctl {
+		err = errors.New("no password on standard input: pass it there, or run this in a terminal")
+	}
+	return strings.TrimRight(string(line), "\r\n"), err
+}

@@ -1,0 +1,86 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+
+	"pando/client"
+	"pando/internal/cli/v3conn"
+	"pando/internal/endpoint/identity"
+)
+
+// Roster is the member list, for commands that ask each member.
+type Roster struct {
+	Members []client.Member
+	cfg     client.Config   // its first endpoint gave the list
+	origin  identity.Server // who answers there
+	ask     identity.Ask
+}
+
+// ReadRoster needs no leader.
+func ReadRoster(ctx context.Context, c *client.Client) (r Roster, err error) {
+	if r.Members, err = c.Members(ctx); err != nil {
+		return r, err
+	}
+	r.cfg = c.Config()
+	r.cfg.Endpoints = c.Endpoints()[:1]
+	if u, err := url.Parse(r.cfg.Endpoints[0]); err == nil && u.User != nil {
+		r.cfg.Username = u.User.Username()
+		r.cfg.Password, _ = u.User.Password()
+	}
+	r.ask = v3conn.Identify(r.cfg)
+	r.origin, err = r.ask(ctx, r.cfg.Endpoints[0])
+	return r, err
+}
+
+// at returns a client of one endpoint.
+func (r Roster) at(endpoint string) (*client.Client, error) {
+	r.cfg.Endpoints = []string{endpoint}
+	return client.New(r.cfg)
+}
+
+// Reach returns a client of a URL at which the member itself answers.
+func (r Roster) Reach(ctx context.Context, m client.Member) (*client.Client, error) {
+	urls := m.ClientURLs
+	if m.ID == r.origin.Member { // behind a mapped port this is the only way
+		urls = slices.Concat(urls, r.cfg.Endpoints)
+	}
+	endpoint, err := r.ask.Find(ctx, urls, r.origin.Peer(m.ID))
+	if err != nil {
+		return nil, err
+	}
+	return r.at(endpoint)
+}
+
+// Health asks a member at one of its URLs. The answer of another server there does not count.
+func (r Roster) Health(ctx context.Context, m client.Member, url string) (client.Health, error) {
+	if err := r.ask.Confirm(ctx, url, r.origin.Peer(m.ID)); err != nil {
+		return client.Health{}, err
+	}
+	c, err := r.at(url)
+	if err != nil {
+		return client.Health{}, err
+	}
+	h, err := c.Health(ctx)
+	return h, reason(err)
+}
+
+// HealthAt asks one URL.
+func (s *Session) HealthAt(ctx context.Context, url string) (client.Health, error) {
+	c, err := s.clientOf([]string{url})
+	if err != nil {
+		return client.Health{}, err
+	}
+	h, err := c.Health(ctx)
+	return h, reason(err)
+}
+
+// reason is why a single endpoint gave no answer.
+func reason(err error) error {
+	if none, ok := errors.AsType[*client.UnavailableError](err); ok && len(none.Failures) == 1 {
+		return none.Failures[0]
+	}
+	return err
+}

@@ -1,0 +1,52 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"pando/internal/cli/console"
+	"pando/internal/cli/undo"
+	"pando/internal/endpoint/doubt"
+)
+
+// Action carries a command out with the words that are no flags.
+type Action func(ctx context.Context, s *Session, words []string) error
+
+// Session is one run of a command: its console, its input, and the flags that every command takes.
+type Session struct {
+	*console.Console
+	globals
+	In    io.Reader       // standard input; read it inside AwaitInput
+	Given map[string]bool // the names of the flags on the command line
+	At    *undo.Moment    // the value of --at, or nil
+
+	command      string // the name of the command
+	limit        timeLimit
+	local        localSearch
+	doubted      atomic.Bool // the outcome of one of the command's writes is unknown
+	foundNothing bool        // the directory that the command read was empty
+}
+
+// New returns a session whose flags are still to be defined and parsed.
+func New(con *console.Console, stdin io.Reader) *Session {
+	return &Session{Console: con, In: stdin, Given: map[string]bool{}}
+}
+
+// Begin bounds a command by --total-timeout. With --v3 any command may read many pages.
+func (s *Session) Begin(ctx context.Context, command string, long bool) (context.Context, context.CancelFunc) {
+	s.command = command
+	ctx, cancel := context.WithCancelCause(doubt.Track(ctx, &s.doubted))
+	s.limit = timeLimit{ctx: ctx, end: time.Now().Add(s.totalTimeout)}
+	long = long || s.V3 || s.Given["at"] || s.Given["wait"]
+	if s.totalTimeout > 0 && (!long || s.Given["total-timeout"]) {
+		late := fmt.Errorf("%w (%s)", ErrTotalTimeout, s.totalTimeout)
+		s.limit.timer = time.AfterFunc(s.totalTimeout, func() { cancel(late) })
+	}
+	return ctx, func() { cancel(nil) }
+}
+
+// OutcomeUnknown reports whether one of the command's writes may or may not have happened.
+func (s *Session) OutcomeUnknown() bool { return s.doubted.Load() }

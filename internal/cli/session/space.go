@@ -1,0 +1,190 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"strings"
+
+	"pando/client"
+	"pando/config"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/keyspace"
+)
+
+// Target is what a command is about. It decides what the other API is asked for a hint.
+type Target struct {
+	Key   string // "": no keys
+	Whole bool   // the command takes everything below the key
+	// First makes the hint come before the command, which will take over the terminal.
+	First bool
+	Past  bool   // the command reads the past, even without --at
+	Both  bool   // the command uses both APIs, so a hint would be about its own writes
+	Auth  bool   // the user should learn if the other API has no authentication
+	typed string // the key as it was typed, which is its name in v3
+}
+
+// WithSpace calls do with the keys of the cluster, in the API that --v3 chooses.
+func (s *Session) WithSpace(ctx context.Context, at Target, do func(keyspace.Space) error) error {
+	c, err := s.NewClient()
+	if err != nil {
+		return err
+	}
+	return s.WithSpaceOf(ctx, c, true, at, s.atMoment(ctx, c, do))
+}
+
+// WithSpaceOf is on for any cluster. With sync it asks for the members, unless --no-sync was given.
+func (s *Session) WithSpaceOf(ctx context.Context, c *client.Client, sync bool, at Target,
+	do func(keyspace.Space) error) (err error) {
+	if at.Auth && !s.Etcdctl {
+		defer s.hintAtOpenAPI(ctx, c.Config(), &err)
+	}
+	defer s.HintAtOtherAPI(ctx, c, at)(&err)
+	if !s.V3 {
+		if sync {
+			if err := s.Sync(ctx, c); err != nil {
+				return err
+			}
+		}
+		return do(s.V2Space(c))
+	}
+	space, err := s.V3Space(c)
+	if err != nil {
+		return err
+	}
+	defer space.Close()
+	if sync && !s.NoSync {
+		if err := space.Sync(ctx); err != nil {
+			return exit.NoContact(err)
+		}
+		if s.At != nil || at.Past {
+			// Times and the TTLs of shared keys are asked for over HTTP, and each member has its own past.
+			_, _ = c.Sync(ctx) // without the others, the command says what it cannot do
+		}
+	}
+	return do(space)
+}
+
+func (s *Session) V2Space(c *client.Client) keyspace.Space {
+	return &keyspace.V2{Client: c, Warn: s.Warn}
+}
+
+// V3Space speaks v3 with the endpoints, certificates and password of a client.
+func (s *Session) V3Space(c *client.Client) (*keyspace.V3, error) {
+	cfg := c.Config()
+	if s.debug {
+		cfg.Trace = func(_, call, about string) { fmt.Fprintln(s.Err, "v3 call:", call, about) }
+	}
+	return keyspace.NewV3(cfg, s.Warn)
+}
+
+// NotWithV3 refuses a flag that means nothing in the v3 API.
+func NotWithV3(flag, why string) error {
+	return exit.Usage("Error:  " + flag + " does not go with --v3: " + why)
+}
+
+// KeyName is the key that a word names. v3 keys are taken as they are typed.
+func (s *Session) KeyName(word string) string {
+	if s.V3 {
+		return word
+	}
+	return Slashed(word)
+}
+
+// CleanName is KeyName for commands that compare names.
+func (s *Session) CleanName(word string) string {
+	if s.V3 {
+		return word
+	}
+	return path.Clean(Slashed(word))
+}
+
+func Slashed(key string) string { return "/" + strings.TrimLeft(key, "/") }
+
+// KeyArg is the key that a command is about.
+func (s *Session) KeyArg(words []string) (string, error) {
+	if len(words) == 0 || s.KeyName(words[0]) == "" {
+		return "", exit.Usage("Error:  key required")
+	}
+	return s.KeyName(words[0]), nil
+}
+
+// DirArg is the directory that a command is about: the root, unless it names one.
+func (s *Session) DirArg(words []string) string {
+	if len(words) == 0 {
+		return keyspace.Root
+	}
+	return cmp.Or(s.KeyName(words[0]), keyspace.Root)
+}
+
+// Remote reads http://A:2379,http://B:2379/DIR. The directory is "" if there is none. A v3 directory
+// without a leading slash is written ?dir=NAME.
+func (s *Session) Remote(text string) (c *client.Client, dir string, err error) {
+	named := ""
+	if before, name, found := strings.Cut(text, "?dir="); found && s.V3 {
+		if named, err = url.PathUnescape(name); err != nil {
+			return nil, "", err
+		}
+		text = before
+	}
+	hosts, dir := cutPath(text)
+	endpoints := config.SplitList(hosts)
+	if len(endpoints) == 0 {
+		return nil, "", errors.New("there is no URL in it")
+	}
+	if dir != "" {
+		dir = s.CleanName("/" + dir)
+	}
+	c, err = s.clientOf(endpoints)
+	return c, cmp.Or(named, dir), err
+}
+
+// cutPath splits a list of URLs at the slash that begins the path of the last one.
+func cutPath(text string) (hosts, dir string) {
+	for i := range len(text) {
+		inScheme := strings.HasSuffix(text[:i], ":") || strings.HasSuffix(text[:i], ":/")
+		if text[i] == '/' && !inScheme && !strings.HasPrefix(text[i:], "/,") {
+			return text[:i], text[i+1:]
+		}
+	}
+	return text, ""
+}
+
+// ReadDir lists a directory, and notes for the hint whether there was nothing.
+func (s *Session) ReadDir(ctx context.Context, space keyspace.Space, dir string,
+	o keyspace.ReadOptions) (*keyspace.Listing, error) {
+	l, err := space.Read(ctx, dir, o)
+	s.foundNothing = err == nil && l.Count == 0
+	return l, err
+}
+
+// atMoment has do read at the moment that --at names, if there is one.
+func (s *Session) atMoment(ctx context.Context, c *client.Client, do func(keyspace.Space) error) func(keyspace.Space) error {
+	if s.At == nil {
+		return do
+	}
+	return func(space keyspace.Space) error {
+		then, err := s.At.Of(ctx, space, c)
+		if err != nil {
+			return err
+		}
+		return do(then)
+	}
+}
+
+// OnKey is an action about one key or, if recursive is set by then, about everything below it.
+func OnKey(recursive *bool, do func(ctx context.Context, s *Session, space keyspace.Space, key string) error) Action {
+	return func(ctx context.Context, s *Session, words []string) error {
+		key, err := s.KeyArg(words)
+		if err != nil {
+			return err
+		}
+		at := Target{Key: key, typed: words[0], Whole: recursive != nil && *recursive}
+		return s.WithSpace(ctx, at, func(space keyspace.Space) error {
+			return do(ctx, s, space, key)
+		})
+	}
+}

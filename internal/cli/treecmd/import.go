@@ -1,0 +1,224 @@
+package treecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"pando/client"
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/session"
+	"pando/internal/cli/v3file"
+)
+
+// importFlags are those of `import`.
+type importFlags struct {
+	to                              string
+	dryRun, prune, ifAbsent, atomic bool
+	legacySnapshot                  string
+}
+
+// atomicRetries is how often --atomic begins again because a key has changed since it was read.
+const atomicRetries = 10
+
+func Import(f *flags.Set) session.Action {
+	var i importFlags
+	f.StringVar(&i.to, "to", "", "`Directory` to write to, in place of the one that was exported.")
+	f.BoolVar(&i.dryRun, "dry-run", false, "Print what would change (+ ~ -) and write nothing.")
+	f.BoolVar(&i.prune, "prune", false, "Remove what is in the directory and not in the file.")
+	f.BoolVar(&i.ifAbsent, "if-absent", false, "Write only keys that do not exist.")
+	f.BoolVar(&i.atomic, "atomic", false, atomicHelp)
+	f.StringVar(&i.legacySnapshot, "snap", "", "`File`: a snapshot of etcd 0.4. No longer supported.")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if err := i.checkLegacy(s, words); err != nil {
+			return err
+		}
+		name := "-"
+		if len(words) > 0 {
+			name = words[0]
+		}
+		return withKeyFile(s, name, func(file *v3file.File) error {
+			if file.Partial != "" && i.prune {
+				return exit.Usage("Error:  " + name + " " + file.Partial + ", so --prune would remove the others")
+			}
+			warnOfMissingKeys(s.Console, name, file)
+			if i.to != "" {
+				for n, dir := range file.Unopened {
+					file.Unopened[n] = s.CleanName(keyspace.Move(dir, file.Dir, s.KeyName(i.to)))
+				}
+				file.Nodes, file.Dir = movedNodes(s, file.Nodes, file.Dir, s.KeyName(i.to)), s.KeyName(i.to)
+			}
+			named, err := namesIn(file, i.prune)
+			if err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			return s.WithSpace(ctx, session.Target{Key: file.Dir, Whole: true}, func(space keyspace.Space) error {
+				err := i.write(ctx, s, space, file, named)
+				if !i.atomic {
+					return err
+				}
+				for again := atomicRetries; again > 0 && keyspace.Overtaken(err); again-- {
+					err = i.write(ctx, s, space, file, named)
+				}
+				return noteUnchanged(s.Console, err)
+			})
+		})
+	}
+}
+
+// checkLegacy answers what scripts for etcd 2.3 ask for: the contents of an etcd 0.4.
+func (i *importFlags) checkLegacy(s *session.Session, words []string) error {
+	say := func(text string) error {
+		if !s.Etcdctl {
+			return exit.Usage(text)
+		}
+		fmt.Fprintln(s.Out, text)
+		return &exit.Error{Status: exit.StatusUsage}
+	}
+	switch {
+	case i.legacySnapshot != "":
+		if _, err := os.Stat(i.legacySnapshot); err != nil {
+			return say("cannot read snapshot file " + i.legacySnapshot)
+		}
+		return say("snapshots of etcd 0.4 are no longer read: start etcd 2.3 on that directory, which converts it")
+	case s.Etcdctl && len(words) == 0:
+		return say("no snapshot file provided (use --snap)")
+	}
+	return nil
+}
+
+// write makes the directory what the file says.
+func (i *importFlags) write(ctx context.Context, s *session.Session, space keyspace.Space,
+	file *v3file.File, named names) error {
+	o := everythingSpilled()
+	o.Live = !i.atomic
+	if !i.prune {
+		o.First, o.Last = named.first, named.last
+	}
+	there, err := readOrNothing(ctx, space, file.Dir, o)
+	if err != nil {
+		return err
+	}
+	c := comparison{space: space, have: there, want: file.Nodes, count: file.Count, allowed: func(ch change) bool {
+		return ch.sign == '+' || ch.sign == '~' && !i.ifAbsent ||
+			ch.sign == '-' && i.prune && named.cover(space, file, ch.Key)
+	}}
+	if !i.ifAbsent {
+		c.otherExpiry = expiryWarning(s.Console)
+	}
+	if i.prune && len(file.Unopened) > 0 {
+		if err := checkUnopened(s.Console, c, file.Unopened); err != nil {
+			return err
+		}
+	}
+	if i.prune && i.to == "" && file.Range.Revision > 0 {
+		if err := checkRange(s.Console, c, file, named); err != nil {
+			return err
+		}
+	}
+	if i.dryRun {
+		_, err := printChanges(s.Console, c.changes())
+		return err
+	}
+	exist := client.Whatever
+	if i.ifAbsent {
+		exist = client.Absent
+	}
+	var summary tally
+	switch {
+	case i.atomic:
+		summary, err = importAtomically(ctx, s.Console, c, i.prune)
+	case i.prune:
+		summary, err = applyAndPrune(ctx, s.Console, "importing", c, exist)
+	default:
+		summary, err = applyChanges(ctx, s.Console, "importing", c, space.Write, exist)
+	}
+	if err != nil {
+		return err
+	}
+	if !named.hasKeys {
+		warnOfEmptySource(s.Console, "the file", file.Dir, summary['-'])
+	}
+	return s.ShowLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", s.FormatKey(file.Dir), summary))
+}
+
+// checkUnopened refuses to remove keys from directories that a listing may not have looked into.
+func checkUnopened(con *console.Console, c comparison, dirs []string) error {
+	unopened := map[string]bool{}
+	for _, dir := range dirs {
+		unopened[dir] = true
+	}
+	for ch, err := range c.changes() {
+		if err != nil {
+			return err
+		}
+		for i := range ch.Key {
+			if ch.sign == '-' && ch.Key[i] == '/' && unopened[ch.Key[:i]] {
+				return exit.Usage("Error:  --prune would empty " + con.FormatKey(ch.Key[:i]) +
+					`. Use pando export, or give that directory "nodes": [] if it is to be empty`)
+			}
+		}
+	}
+	return nil
+}
+
+// checkRange refuses to prune by an answer of this cluster that lacks keys which it had then.
+func checkRange(con *console.Console, c comparison, file *v3file.File, named names) error {
+	unasked, fromHere := "", false
+	for n, err := range c.have {
+		if err != nil {
+			return err
+		}
+		fromHere = fromHere || n.Key == file.Range.Key && n.CreatedIndex == file.Range.Created
+		outside := n.Key < named.first || n.Key > named.last
+		if outside && n.CreatedIndex <= file.Range.Revision && c.allowed(change{sign: '-', Node: n}) {
+			unasked = n.Key
+		}
+	}
+	if fromHere && unasked != "" {
+		return exit.Usage("Error:  the file has only a part of " + con.FormatKey(file.Dir) + ", so --prune would remove " +
+			con.FormatKey(unasked) + ". Use pando export --v3")
+	}
+	return nil
+}
+
+// names is what the keys of a file have to say about those that are not in it.
+type names struct {
+	first, last string
+	top         map[string]bool // the names at the top; nil if the file is of a whole directory
+	hidden      bool
+	hasKeys     bool // the file has more than directories
+}
+
+func namesIn(file *v3file.File, prune bool) (names, error) {
+	var all names
+	if prune && file.Dir == keyspace.Root && !file.Whole {
+		all.top = map[string]bool{}
+	}
+	for n, err := range file.Nodes {
+		if err != nil {
+			return all, err
+		}
+		all.first, all.last = cmp.Or(all.first, n.Key), n.Key
+		all.hasKeys = all.hasKeys || !n.Dir
+		all.hidden = all.hidden || strings.Contains(n.Key, "/_")
+		if all.top != nil {
+			all.top[keyspace.Top(n.Key)] = true
+		}
+	}
+	return all, nil
+}
+
+// cover says which keys --prune may remove. A file of one's own says nothing about directories that it
+// does not name, and one without v2's hidden names nothing about locks and the like.
+func (n names) cover(space keyspace.Space, file *v3file.File, key string) bool {
+	if key == file.Dir && !(space.Flat() && file.Whole) {
+		return false
+	}
+	return (space.Flat() || n.hidden || !strings.Contains(key, "/_")) && (n.top == nil || n.top[keyspace.Top(key)])
+}

@@ -1,0 +1,230 @@
+package treecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"pando/client"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/session"
+	"pando/internal/host/wait"
+)
+
+const (
+	// mirrorPatience is how long one of the two clusters may be out of reach before `mirror` ends.
+	mirrorPatience = time.Minute
+	// reportEvery is how often `mirror` says how far it is, if anything has changed.
+	reportEvery = 10 * time.Second
+	// lookEvery leaves time to refresh the copy of a key with the shortest TTL, one second.
+	lookEvery = 250 * time.Millisecond
+	// checkEvery is how often an idle mirror checks that neither cluster has lost its data.
+	checkEvery = 2 * time.Second
+	// waitingEvents is how many events wait while others are written. They are then written together.
+	waitingEvents = 64
+)
+
+// errReshaped stands for an event that cannot be repeated as it is. Like keyspace.ErrGap, it makes
+// the mirror compare both sides again.
+var errReshaped = errors.New("a directory of the source was removed or replaced")
+
+func Mirror(f *flags.Set) session.Action {
+	once := f.Bool("once", false, "Copy what is there now, and end.")
+	prune := f.Bool("prune", false, "Remove at the destination what is not, or no longer, at the source.")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if len(words) != 2 {
+			return exit.Usage("Error:  a source and a destination are required, such as http://A:2379,http://B:2379/config http://C:2379/config")
+		}
+		m := mirroring{s: s, once: *once, prune: *prune, from: side{name: "source"}, to: side{name: "destination"}}
+		return withSide(ctx, s, words[0], true, &m.from, func() error {
+			return withSide(ctx, s, words[1], false, &m.to, func() error { return m.run(ctx) })
+		})
+	}
+}
+
+// mirroring is a mirror that runs. Its one goroutine owns it.
+type mirroring struct {
+	s        *session.Session
+	from, to side
+	once     bool
+	prune    bool
+	replica  keyspace.Replica
+	changes  int
+	told     time.Time
+}
+
+// run copies and follows, and begins again when changes were missed.
+func (m *mirroring) run(ctx context.Context) error {
+	nested := keyspace.Within(m.from.dir, m.to.dir) || keyspace.Within(m.to.dir, m.from.dir)
+	if nested && !apart(ctx, m.from, m.to) {
+		return exit.Usage("Error:  the source and the destination are the same cluster, and one directory contains the other: that would never end")
+	}
+	if m.prune && m.to.dir == keyspace.Root && m.from.dir != keyspace.Root {
+		m.s.Warn("the destination names no directory, so the contents of " + m.s.FormatKey(m.from.dir) +
+			" are copied to /, and --prune removes all other keys of that cluster")
+	}
+	m.replica = m.to.Replica(keyspace.Mirror{
+		Source: m.from.Space, From: m.from.dir, To: m.to.dir, Once: m.once,
+	})
+	for {
+		var copied *client.Response
+		err := m.insist(ctx, func() (err error) { copied, err = m.copy(ctx); return err })
+		if err == nil && !m.once {
+			err = m.follow(ctx, copied)
+		}
+		if !errors.Is(err, keyspace.ErrGap) && !errors.Is(err, errReshaped) {
+			return err
+		}
+		fmt.Fprintf(m.s.Err, "warning: %v; comparing both sides again\n", err)
+	}
+}
+
+// mayRemove reports whether a node at the destination goes when the source lacks it. The
+// destination's own directory stays, unless it would expire and take later keys along.
+func (m *mirroring) mayRemove(n *client.Node) bool {
+	return m.prune && (n.Key != m.to.dir || !n.Dir || keyspace.Expires(n))
+}
+
+// follow repeats each change of the source at the destination.
+func (m *mirroring) follow(ctx context.Context, copied *client.Response) error {
+	events := make(chan *client.Response, waitingEvents)
+	following, stop := context.WithCancelCause(ctx)
+	var ended error // may be read once events is closed
+	var follower sync.WaitGroup
+	follower.Go(func() {
+		defer close(events)
+		ended = m.from.Follow(following, m.from.dir, keyspace.FollowOptions{FollowOptions: client.FollowOptions{
+			Recursive: true, Known: copied, GiveUp: mirrorPatience,
+			Trouble: func(err error) { fmt.Fprintln(m.s.Err, "source, trying again:", err) },
+		}}, func(r *client.Response) error {
+			select {
+			case events <- r:
+				return nil
+			case <-following.Done():
+				return context.Cause(following)
+			}
+		})
+	})
+	err := m.repeat(ctx, events)
+	stop(err)
+	follower.Wait()
+	return cmp.Or(err, ended)
+}
+
+// repeat writes events until there are no more, and refreshes keys with a TTL between them.
+func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) error {
+	look := time.NewTicker(lookEvery)
+	defer look.Stop()
+	check := time.NewTicker(checkEvery)
+	defer check.Stop()
+	for {
+		var err error
+		select {
+		case event, open := <-events:
+			if !open {
+				return nil
+			}
+			batch := []*client.Response{event}
+			for range len(events) {
+				batch = append(batch, <-events)
+			}
+			err = m.write(ctx, batch)
+		case <-check.C:
+			err = findGap(ctx, &m.from, &m.to)
+		case <-look.C:
+			err = m.insist(ctx, func() error { return m.replica.Refresh(ctx) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// writesFor translates the source's events into writes at the destination.
+func (m *mirroring) writesFor(events []*client.Response) ([]keyspace.Write, error) {
+	var writes []keyspace.Write
+	for _, event := range events {
+		w := keyspace.Write{Node: movedNode(m.s, event.Node, m.from.dir, m.to.dir), Remove: keyspace.IsRemoval(event)}
+		if w.Remove && event.PrevNode != nil {
+			w.Dir = event.PrevNode.Dir // the node of an expiry may not say so
+		}
+		switch {
+		case w.Remove && !m.prune:
+		case w.Remove && w.Dir && keyspace.Within(m.from.dir, event.Node.Key):
+			return nil, errReshaped // v2 sends no events for the directory's contents
+		case keyspace.Within(event.Node.Key, m.from.dir):
+			writes = append(writes, w)
+		}
+	}
+	return writes, nil
+}
+
+func (m *mirroring) write(ctx context.Context, events []*client.Response) error {
+	writes, err := m.writesFor(events)
+	if err != nil {
+		return err
+	}
+	err = m.insist(ctx, func() error {
+		if err := m.to.checkIndex(ctx); err != nil { // the writes would raise the index again
+			return err
+		}
+		written, err := m.replica.Repeat(ctx, writes)
+		writes = writes[written:]
+		return err
+	})
+	if m.prune && keyspace.IsWrongKind(err) {
+		return errReshaped
+	}
+	if err != nil {
+		return err
+	}
+	index := events[len(events)-1].Node.ModifiedIndex
+	m.changes, m.from.index = m.changes+len(events), max(m.from.index, index)
+	m.tell(index)
+	return findGap(ctx, &m.to)
+}
+
+// insist tries again while the destination, or the source, cannot be reached.
+func (m *mirroring) insist(ctx context.Context, do func() error) error {
+	var firstFailure time.Time // a large copy may have run for long before it
+	for {
+		err := do()
+		_, final := errors.AsType[*exit.Error](err)
+		if err == nil || final || errors.Is(err, keyspace.ErrGap) || errors.Is(err, keyspace.ErrSameName) {
+			return err
+		}
+		if !firstFailure.IsZero() && time.Since(firstFailure) > mirrorPatience {
+			return err
+		}
+		if again := pauseAfter(ctx, err); again != nil {
+			return again
+		}
+		if firstFailure.IsZero() {
+			fmt.Fprintln(m.s.Err, "trying again:", err)
+			firstFailure = time.Now()
+		}
+	}
+}
+
+// tell says now and then how far the mirror is.
+func (m *mirroring) tell(index uint64) {
+	if time.Since(m.told) < reportEvery {
+		return
+	}
+	m.told = time.Now()
+	fmt.Fprintf(m.s.Err, "%d changes repeated, at index %d of the source\n", m.changes, index)
+}
+
+// pauseAfter waits a moment after a failure that may pass. An error means that trying again is of no use.
+func pauseAfter(ctx context.Context, err error) error {
+	if client.IsRefusal(err) && !client.IsCode(err, client.CodeCleared) {
+		return err
+	}
+	wait.Sleep(ctx, 200*time.Millisecond)
+	return context.Cause(ctx)
+}

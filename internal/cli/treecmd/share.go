@@ -1,0 +1,160 @@
+package treecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"pando/client"
+	"pando/internal/cli/backupcmd"
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/session"
+)
+
+func Share(f *flags.Set) session.Action {
+	keep := f.String("keep", "", "Where both APIs have keys that differ, those of this `API` win: v2 or v3.")
+	end := f.Bool("end", false, "End it. Both APIs keep a copy; with --keep only that one does.")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if len(words) > 1 || *end && len(words) == 0 {
+			return exit.Usage("Error:  a directory is required")
+		}
+		c, err := s.Connect(ctx)
+		if err != nil {
+			return err
+		}
+		switch {
+		case len(words) == 0:
+		case *end && *keep != "":
+			err = c.EndShareKeeping(ctx, path.Clean("/"+words[0]), *keep)
+		case *end:
+			err = c.EndShare(ctx, path.Clean("/"+words[0]))
+		case *keep != "":
+			err = shareKeeping(ctx, s, c, path.Clean("/"+words[0]), *keep)
+		default:
+			err = c.Share(ctx, path.Clean("/"+words[0]), "")
+		}
+		if err != nil {
+			return err
+		}
+		if len(words) == 1 && !*end && !s.Etcdctl && !strings.Contains(words[0], "/") { // as in `share list`
+			dir := console.CommandLine([]string{"/" + words[0]})
+			fmt.Fprintf(s.Err, "note: the directory %s is now shared. To end that: pando share --end %[1]s\n"+
+				"To list shares, run `pando share` alone.\n", dir)
+		}
+		return listShares(ctx, s.Console, c)
+	}
+}
+
+// shareKeeping shares a directory, and warns if the API whose keys win had none.
+func shareKeeping(ctx context.Context, s *session.Session, c *client.Client, dir, keep string) error {
+	v3, err := s.V3Space(c)
+	if err != nil {
+		return err
+	}
+	defer v3.Close()
+	loser := s.V2Space(c)
+	if keep == "v2" {
+		loser = v3
+	}
+	before, _ := countKeys(ctx, loser, dir) // the share does not depend on the warning
+	if err := c.Share(ctx, dir, keep); err != nil || before == 0 {
+		return err
+	}
+	if after, err := countKeys(ctx, loser, dir); err == nil && after == 0 {
+		warnOfEmptySource(s.Console, "the "+keep+" side", dir, before)
+	}
+	return nil
+}
+
+// countKeys counts the keys below a directory.
+func countKeys(ctx context.Context, space keyspace.Space, dir string) (int, error) {
+	o := everythingSpilled()
+	o.NamesOnly = true
+	l, err := space.Read(ctx, dir+"/", o)
+	switch {
+	case client.IsCode(err, client.CodeKeyNotFound):
+		return 0, nil
+	case err != nil:
+		return 0, err
+	case space.Flat():
+		return l.Count, nil
+	}
+	return keyspace.Count(keyspace.Map(l.Below, func(e keyspace.Entry) (any, bool) { return nil, !e.Dir }))
+}
+
+// listShares prints how often each directory was asked for by each API, and which are shared. Every member has counted for itself.
+func listShares(ctx context.Context, con *console.Console, c *client.Client) error {
+	shared, err := c.Shares(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := session.ReadRoster(ctx, c)
+	if err != nil {
+		return err
+	}
+	counts := map[string]client.Directory{}
+	for _, m := range r.Members {
+		if len(m.ClientURLs) == 0 {
+			continue
+		}
+		member, err := r.Reach(ctx, m)
+		var list []client.Directory
+		if err == nil {
+			list, err = member.Directories(ctx)
+		}
+		if err != nil {
+			fmt.Fprintf(con.Err, "the requests to %s are not counted: %v\n", m.Name, err)
+		}
+		for _, d := range list {
+			sum := counts[d.Directory]
+			counts[d.Directory] = client.Directory{Directory: d.Directory, V2: sum.V2 + d.V2, V3: sum.V3 + d.V3}
+		}
+	}
+	return printShares(con, shared, counts)
+}
+
+func printShares(con *console.Console, shared []string, counts map[string]client.Directory) error {
+	delete(counts, backupcmd.ProbeKey)
+	names := slices.Collect(maps.Keys(counts))
+	for _, dir := range shared {
+		if top := "/" + strings.SplitN(dir, "/", 3)[1]; !slices.Contains(names, top) {
+			names = append(names, top)
+		}
+	}
+	slices.Sort(names)
+	rows := []shareRow{}
+	for _, name := range names {
+		row := shareRow{name, counts[name].V2, counts[name].V3, []string{}}
+		for _, dir := range shared {
+			if dir == name || name != "" && strings.HasPrefix(dir, name+"/") {
+				row.Shared = append(row.Shared, dir)
+			}
+		}
+		rows = append(rows, row)
+	}
+	return con.Format.Print(con.Out, rows, func() error {
+		table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(table, "DIRECTORY\tV2 REQUESTS\tV3 REQUESTS\tSHARED")
+		for _, r := range rows {
+			fmt.Fprintf(table, "%s\t%d\t%d\t%s\n", cmp.Or(keyspace.Printable(r.Directory), "(no name)"),
+				r.V2, r.V3, keyspace.Printable(strings.Join(r.Shared, " ")))
+		}
+		return table.Flush()
+	})
+}
+
+// shareRow is a directory at the top, with its requests in each API and the shares in it.
+type shareRow struct {
+	Directory string   `json:"directory"`
+	V2        uint64   `json:"v2"`
+	V3        uint64   `json:"v3"`
+	Shared    []string `json:"shared"`
+}

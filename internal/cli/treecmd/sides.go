@@ -1,0 +1,150 @@
+package treecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"pando/client"
+	"pando/internal/cli/console"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/session"
+	"pando/internal/cli/v3conn"
+	"pando/internal/endpoint/identity"
+)
+
+// side is one end of a mirror.
+type side struct {
+	keyspace.Space
+	cfg          client.Config
+	cluster, dir string
+	name         string // for messages
+	isKey        bool   // dir is a single key
+	index        uint64 // the highest index that the cluster has shown; 0 before the first copy
+}
+
+// wasReplaced reports whether the side, which now has this ID and index, has lost its earlier state.
+func (s *side) wasReplaced(cluster string, index uint64) bool {
+	return cluster != s.cluster || index < s.index
+}
+
+// checkIndex notes the cluster's index. It returns keyspace.ErrGap if the index has gone back.
+func (s *side) checkIndex(ctx context.Context) error {
+	key := s.dir
+	if !s.isKey { // a missing key is cheaper to read than the directory, and needs no other rights
+		key = keyspace.Move("/_pando-mirror", keyspace.Root, s.dir)
+	}
+	var index uint64
+	r, err := s.Get(ctx, key, client.GetOptions{Quorum: true, NamesOnly: true})
+	switch refused, _ := errors.AsType[*client.Error](err); {
+	case err == nil:
+		index = r.Index
+	case !client.IsRefusal(err):
+		return err
+	case keyspace.IsMissing(err):
+		index = refused.Index
+	default: // a refusal that matters also stops the watch or the next write
+		return nil
+	}
+	if index < s.index {
+		return fmt.Errorf("%w: the %s was restored or replaced", keyspace.ErrGap, s.name)
+	}
+	s.index = index
+	return nil
+}
+
+// findGap is checkIndex for a mirror that has nothing to write, and so can ignore an outage.
+func findGap(ctx context.Context, sides ...*side) error {
+	for _, s := range sides {
+		if err := s.checkIndex(ctx); errors.Is(err, keyspace.ErrGap) {
+			return err
+		}
+	}
+	return nil
+}
+
+// withSide fills in a side from http://A:2379,http://B:2379/DIR, and calls do while it is connected.
+func withSide(ctx context.Context, s *session.Session, text string, source bool, end *side, do func() error) error {
+	c, dir, err := s.Remote(text)
+	if err != nil {
+		return fmt.Errorf("%s: %w", console.WithoutPasswords(text), err)
+	}
+	end.cfg, end.dir = c.Config(), cmp.Or(dir, keyspace.Root)
+	var at session.Target
+	if source {
+		at = session.Target{Key: end.dir, Whole: true}
+	}
+	return s.WithSpaceOf(ctx, c, false, at, func(space keyspace.Space) (err error) {
+		end.Space = space
+		if end.cluster, err = space.ClusterID(ctx); err != nil {
+			return fmt.Errorf("%s: %w", console.WithoutPasswords(text), err)
+		}
+		return do()
+	})
+}
+
+// apart reports whether two sides are shown to be two clusters. Those with the same peer URLs have the
+// same IDs, so it looks for something that one cluster could not answer. It writes nothing.
+func apart(ctx context.Context, from, to side) bool {
+	return from.cluster != "" && to.cluster != "" && from.cluster != to.cluster ||
+		memberRunsTwice(ctx, from, to) || keyDiffers(ctx, from, to)
+}
+
+// memberRunsTwice reports whether the sides have two processes with one member ID.
+func memberRunsTwice(ctx context.Context, from, to side) bool {
+	before, others := from.servers(ctx), to.servers(ctx)
+	for id, server := range from.servers(ctx) { // asked again, because a restart changes the time too
+		if server == before[id] && server.Check(others[id]) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// servers returns who answers at the endpoints, by member ID.
+func (s *side) servers(ctx context.Context) map[string]identity.Server {
+	all, ask := map[string]identity.Server{}, v3conn.Identify(s.cfg)
+	for _, endpoint := range s.cfg.Endpoints {
+		if server, err := ask(ctx, endpoint); err == nil && server.Member != "" {
+			all[server.Member] = server
+		}
+	}
+	return all
+}
+
+// keysCompared is how many keys keyDiffers looks at.
+const keysCompared = 100
+
+// keyDiffers reports whether a key of the source, which stays as it is meanwhile, is not the same at
+// the other side. The members of one etcd may differ in their indexes of v2, but not in revisions.
+func keyDiffers(ctx context.Context, from, to side) bool {
+	o, current := everything(), client.GetOptions{Quorum: true}
+	o.Hidden = false
+	nodes, err := readOrNothing(ctx, from, from.dir, o)
+	if err != nil {
+		return false
+	}
+	compared := 0
+	for n, err := range keyspace.Flatten(nodes) {
+		if compared++; err != nil || compared > keysCompared {
+			return false
+		}
+		here, err := from.Get(ctx, n.Key, current)
+		if err != nil || here.Node.Dir {
+			continue
+		}
+		there, err := to.Get(ctx, n.Key, current)
+		switch {
+		case client.IsCode(err, client.CodeKeyNotFound):
+		case err != nil:
+			return false
+		case there.Node.Value == here.Node.Value && (!to.Flat() || there.Node.ModifiedIndex == here.Node.ModifiedIndex):
+			continue
+		}
+		if again, err := from.Get(ctx, n.Key, current); err == nil && again.Node.ModifiedIndex == here.Node.ModifiedIndex {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,23 @@
+package undo
+
+import (
+	"context"
+	"time"
+
+	"pando/client"
+)
+
+func SinceOf(m Moment) string {
+	if m.Time.IsZero() {
+		return m.Ago.String()
+	}
+	return m.Time.Format(time.RFC3339Nano)
+}
+
+func HasRecords(ctx context.Context, c *client.Client, o client.HistoryOptions) (found bool, err error) {
+	_, err = c.History(ctx, o, func(client.Record) error {
+		found = true
+		return context.Canceled
+	})
+	return found, err
+}
