@@ -17,6 +17,7 @@ import (
 // definition declares the flags of a command, and returns the action that reads them.
 type definition func(*flags.Set) session.Action
 
+// noFlags is the definition of a command that has only the global flags.
 func noFlags(do session.Action) definition { return func(*flags.Set) session.Action { return do } }
 
 // command is an entry of the table.

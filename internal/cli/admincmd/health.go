@@ -21,6 +21,7 @@ import (
 // healthInterval is how often --forever looks.
 const healthInterval = 10 * time.Second
 
+// ClusterHealth asks each member whether it is healthy, and exits with status 5 unless all are.
 func ClusterHealth(f *flags.Set) session.Action {
 	forever := f.Bool("forever", false, "Check again every 10 seconds, until Ctrl-C.")
 	return func(ctx context.Context, s *session.Session, _ []string) error {
@@ -93,7 +94,8 @@ func checkHealth(ctx context.Context, s *session.Session) error {
 }
 
 // memberHealth asks a member, and adds the lines about it to text.
-func memberHealth(ctx context.Context, con *console.Console, r session.Roster, m client.Member, text io.Writer) client.Health {
+func memberHealth(ctx context.Context, con *console.Console, r session.Roster, m client.Member,
+	text io.Writer) client.Health {
 	name := ""
 	if !con.Etcdctl { // scripts for etcd's client know the lines without it
 		name = " name=" + m.Name
@@ -113,7 +115,8 @@ func memberHealth(ctx context.Context, con *console.Console, r session.Roster, m
 		if h.Healthy {
 			fmt.Fprintf(text, "member %s is healthy: got healthy result from %s%s\n", m.ID, console.WithoutPasswords(url), name)
 		} else {
-			fmt.Fprintf(text, "member %s is unhealthy: got unhealthy result from %s%s%s\n", m.ID, console.WithoutPasswords(url), explainHealth(con, h), name)
+			fmt.Fprintf(text, "member %s is unhealthy: got unhealthy result from %s%s%s\n",
+				m.ID, console.WithoutPasswords(url), explainHealth(con, h), name)
 		}
 		return h
 	}
@@ -130,6 +133,7 @@ func explainHealth(con *console.Console, h client.Health) string {
 	return " (" + h.Reason + ")"
 }
 
+// EndpointHealth asks only the given endpoints whether they are healthy.
 func EndpointHealth(ctx context.Context, s *session.Session, words []string) (failed error) {
 	if err := noWords(words); err != nil {
 		return err

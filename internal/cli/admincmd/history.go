@@ -25,6 +25,7 @@ import (
 // tableRows is how many rows of a long history are aligned with each other.
 const tableRows = 1000
 
+// History prints who changed a key, from the members' audit records.
 func History(f *flags.Set) session.Action {
 	recursive := f.Bool("recursive", false, "Also show the keys below KEY.")
 	f.Alias("recursive", "r")

@@ -1,3 +1,5 @@
+// Package admincmd has the commands for the cluster itself: its members, health, users, history and
+// load, and the move from etcd. It takes its connection settings from a session, and writes no keys.
 package admincmd
 
 import (
@@ -23,6 +25,7 @@ func noWords(words []string) error {
 	return nil
 }
 
+// MemberList prints the members. Under the name pando, it does so even without a leader.
 func MemberList(ctx context.Context, s *session.Session, words []string) error {
 	if err := noWords(words); err != nil {
 		return err
@@ -76,6 +79,7 @@ func printMembers(con *console.Console, members []listedMember) {
 	}
 }
 
+// MemberAdd adds a member, and prints the variables that the member has to start with.
 func MemberAdd(ctx context.Context, s *session.Session, words []string) error {
 	if len(words) != 2 {
 		return exit.Usage("Provide a name and a single member peerURL")
@@ -122,6 +126,7 @@ func unexpected(con *console.Console, err error) error {
 	return err
 }
 
+// MemberRemove removes the member that has the given ID.
 func MemberRemove(ctx context.Context, s *session.Session, words []string) error {
 	if len(words) != 1 {
 		return exit.Usage("Provide a single member ID")
@@ -154,6 +159,7 @@ func MemberRemove(ctx context.Context, s *session.Session, words []string) error
 	return acknowledge(s.Console, nil, "Removed member "+id+" from cluster")
 }
 
+// MemberUpdate replaces a member's peer URLs.
 func MemberUpdate(ctx context.Context, s *session.Session, words []string) error {
 	if len(words) != 2 {
 		return exit.Usage("Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)")

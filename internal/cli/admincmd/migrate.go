@@ -28,6 +28,7 @@ import (
 // migrateTimeout bounds the questions to a cluster, some of whose members may be silent.
 const migrateTimeout = 30 * time.Second
 
+// MigrateCheck says how an etcd cluster can move to Pando. It changes nothing.
 func MigrateCheck(f *flags.Set) session.Action {
 	dataDir := f.String("data-dir", "", "Read this data `directory` of etcd, which may be running.")
 	file := f.String("config-file", "", "etcd's configuration `file`. Its flags may follow --, and ETCD_* variables count.")
@@ -137,8 +138,10 @@ func printReport(con *console.Console, r migrate.Report) {
 	fmt.Fprintln(con.Out, "Next:", r.Next)
 }
 
+// MigrateStatus prints how far a live move from etcd has come.
 func MigrateStatus(*flags.Set) session.Action { return migration((*client.Client).Migration) }
 
+// MigrateFinish ends a live move, after which no etcd can be a member.
 func MigrateFinish(*flags.Set) session.Action { return migration((*client.Client).FinishMigration) }
 
 // migration sends a request to the first of the endpoints that runs Pando, and prints the state.

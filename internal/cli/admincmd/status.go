@@ -28,7 +28,7 @@ type statusReport struct {
 	RecentGaps []audit.Gap    `json:"recentGaps"`
 }
 
-// Status is `pando status`.
+// Status prints the members, their recent warnings and the cluster's problems.
 func Status(f *flags.Set) session.Action {
 	since := sinceFlag(f, "Show all of the members' warnings")
 	return func(ctx context.Context, s *session.Session, _ []string) error { return showStatus(ctx, s, *since) }
@@ -41,7 +41,8 @@ func showStatus(ctx context.Context, s *session.Session, since string) error {
 		unknown := overview.Cluster{Members: []overview.Member{}}
 		unknown.Notes = []overview.Problem{}
 		unknown.Problems = []overview.Problem{{
-			Text: "The cluster cannot be asked", Help: console.WithoutPasswords(s.Describe(err)), Page: "reference/troubleshooting.md",
+			Text: "The cluster cannot be asked",
+			Help: console.WithoutPasswords(s.Describe(err)), Page: "reference/troubleshooting.md",
 		}}
 		return cmp.Or(err, s.Show(statusReport{&unknown, []recent.Entry{}, []audit.Gap{}}, func() {}))
 	}

@@ -27,6 +27,7 @@ const (
 	topMargin = 6
 )
 
+// Top prints the clients that cause the most load.
 func Top(f *flags.Set) session.Action {
 	once := f.Bool("once", false, "Print the list once, not every two seconds.")
 	return func(ctx context.Context, s *session.Session, words []string) error {
@@ -72,7 +73,8 @@ func printLoads(con *console.Console, loads []client.Load) error {
 	table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ADDRESS\tUSER\tAPI\tREQUESTS/10s\tBYTES/10s\tWATCHES")
 	for _, l := range loads {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%d\n", console.Cell(addressOf(l.Address, l.ForwardedFor), "-"), console.Cell(l.User, "-"),
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%d\n",
+			console.Cell(addressOf(l.Address, l.ForwardedFor), "-"), console.Cell(l.User, "-"),
 			console.Cell(l.API, "-"), l.Requests, humanize.IBytes(l.Bytes), l.Watches)
 	}
 	return table.Flush()

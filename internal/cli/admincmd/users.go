@@ -28,7 +28,9 @@ func named(kind string, do accountAction) session.Action {
 		if len(words) != 1 {
 			return exit.Usage("Please provide a " + kind)
 		}
-		return s.WithSpace(ctx, session.Target{}, func(space keyspace.Space) error { return do(ctx, s, space.Accounts(), words[0]) })
+		return s.WithSpace(ctx, session.Target{}, func(space keyspace.Space) error {
+			return do(ctx, s, space.Accounts(), words[0])
+		})
 	}
 }
 
@@ -60,10 +62,13 @@ func list(names func(keyspace.Accounts, context.Context) ([]string, error)) sess
 	}
 }
 
+// UserList prints the names of all users.
 func UserList(*flags.Set) session.Action { return list(keyspace.Accounts.Users) }
 
+// RoleList prints the names of all roles.
 func RoleList(*flags.Set) session.Action { return list(keyspace.Accounts.Roles) }
 
+// UserGet prints a user's roles.
 func UserGet(*flags.Set) session.Action { return onUser(showUser) }
 
 func showUser(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
@@ -78,6 +83,7 @@ func showUser(ctx context.Context, s *session.Session, c keyspace.Accounts, name
 	})
 }
 
+// UserAdd creates a user, and asks for the password unless it follows the name.
 func UserAdd(*flags.Set) session.Action { return onUser(addUser) }
 
 func addUser(ctx context.Context, s *session.Session, c keyspace.Accounts, given string) error {
@@ -94,12 +100,14 @@ func addUser(ctx context.Context, s *session.Session, c keyspace.Accounts, given
 	return acknowledge(s.Console, c.AddUser(ctx, name, password), "User "+name+" created")
 }
 
+// UserRemove removes a user.
 func UserRemove(*flags.Set) session.Action { return onUser(removeUser) }
 
 func removeUser(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 	return acknowledge(s.Console, c.RemoveUser(ctx, name), "User "+name+" removed")
 }
 
+// UserPasswd asks for a user's new password, and sets it.
 func UserPasswd(*flags.Set) session.Action { return onUser(changePassword) }
 
 func changePassword(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
@@ -113,8 +121,10 @@ func changePassword(ctx context.Context, s *session.Session, c keyspace.Accounts
 	return acknowledge(s.Console, c.SetPassword(ctx, name, password), "Password updated")
 }
 
+// UserGrant gives roles to a user.
 func UserGrant(f *flags.Set) session.Action { return changeRoles(f, keyspace.Accounts.GrantUser) }
 
+// UserRevoke takes roles from a user.
 func UserRevoke(f *flags.Set) session.Action { return changeRoles(f, keyspace.Accounts.RevokeUser) }
 
 func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, string, []string) error) session.Action {
@@ -133,6 +143,7 @@ func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, s
 	}
 }
 
+// RoleGet prints the keys that a role may read and write.
 func RoleGet(*flags.Set) session.Action { return onRole(showRole) }
 
 func showRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
@@ -153,6 +164,7 @@ func showRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name
 	})
 }
 
+// RoleAdd creates a role without any rights.
 func RoleAdd(*flags.Set) session.Action { return onRole(addRole) }
 
 func addRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
@@ -162,24 +174,28 @@ func addRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name 
 	return acknowledge(s.Console, c.AddRole(ctx, name), "Role "+name+" created")
 }
 
+// RoleRemove removes a role.
 func RoleRemove(*flags.Set) session.Action { return onRole(removeRole) }
 
 func removeRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 	return acknowledge(s.Console, c.RemoveRole(ctx, name), "Role "+name+" removed")
 }
 
+// RoleGrant lets a role read or write keys.
 func RoleGrant(f *flags.Set) session.Action { return changeRights(f, keyspace.Accounts.GrantRole) }
 
+// RoleRevoke takes rights from a role.
 func RoleRevoke(f *flags.Set) session.Action { return changeRights(f, keyspace.Accounts.RevokeRole) }
 
-func changeRights(f *flags.Set, change func(keyspace.Accounts, context.Context, string, client.Grants) error) session.Action {
+func changeRights(f *flags.Set,
+	change func(keyspace.Accounts, context.Context, string, client.Grants) error) session.Action {
 	pattern := f.String("path", "", "`Key`, or the beginning of keys followed by *.")
 	read := f.Bool("read", false, "To read.")
 	write := f.Bool("write", false, "To write.")
 	both := f.Bool("readwrite", false, "To read and to write.")
 	f.Alias("readwrite", "rw")
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		rights, err := rightsOf(s.Console, *pattern, *read, *write, *both)
+		rights, err := rightsOf(s.V3, *pattern, *read, *write, *both)
 		if err != nil {
 			return exit.Usage(err.Error())
 		}
@@ -192,11 +208,11 @@ func changeRights(f *flags.Set, change func(keyspace.Accounts, context.Context, 
 	}
 }
 
-func rightsOf(con *console.Console, pattern string, read, write, both bool) (client.Grants, error) {
+func rightsOf(v3 bool, pattern string, read, write, both bool) (client.Grants, error) {
 	if pattern == "" {
 		return client.Grants{}, errors.New("No path specified; please use `-path`")
 	}
-	if clean := canonical(pattern); clean != pattern && !con.V3 {
+	if clean := canonical(pattern); clean != pattern && !v3 {
 		return client.Grants{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
 	}
 	if !flags.ExactlyOne(read, write, both) {
@@ -221,6 +237,7 @@ func canonical(key string) string {
 	return clean
 }
 
+// AuthEnable turns authentication on in one API.
 func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
 	enable := func(c keyspace.Accounts, ctx context.Context) error { return enableAuth(ctx, s.Console, c) }
 	return switchAuth(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, enable, "Authentication Enabled")
@@ -244,6 +261,7 @@ func enableAuth(ctx context.Context, con *console.Console, c keyspace.Accounts) 
 	return err
 }
 
+// AuthDisable turns authentication off in one API.
 func AuthDisable(ctx context.Context, s *session.Session, words []string) error {
 	return switchAuth(ctx, s, words, session.Target{Key: keyspace.Root}, keyspace.Accounts.DisableAuth,
 		"Authentication Disabled")
@@ -259,6 +277,7 @@ func switchAuth(ctx context.Context, s *session.Session, words []string, at sess
 	})
 }
 
+// AuthStatus prints whether authentication is on in one API.
 func AuthStatus(ctx context.Context, s *session.Session, words []string) error {
 	if err := noWords(words); err != nil {
 		return err

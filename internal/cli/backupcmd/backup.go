@@ -1,3 +1,5 @@
+// Package backupcmd has the commands for backups, buckets and data directories. Only Backup contacts a
+// cluster, so the other commands work when no member runs. Packages backup and offsite own the formats.
 package backupcmd
 
 import (
@@ -21,13 +23,14 @@ import (
 	"pando/internal/cli/v3conn"
 )
 
+// Backup saves and verifies a snapshot of a running cluster, or copies a data directory.
 func Backup(f *flags.Set) session.Action {
 	keep := f.Int("keep", 0, "In a directory: remove all but this many `backups`, once the new one is complete. 0: keep all.")
 	var old oldBackup
 	old.define(f)
 	return func(ctx context.Context, s *session.Session, words []string) error {
 		if old.asked() || s.Etcdctl && len(words) == 0 {
-			return old.run(s)
+			return old.run(s.Console)
 		}
 		if len(words) != 1 || *keep < 0 {
 			return exit.Usage("Error:  a destination is required: a file, a directory, or - for standard output")
@@ -199,8 +202,8 @@ func (o *oldBackup) define(f *flags.Set) {
 
 func (o *oldBackup) asked() bool { return o.from.DataDir+o.to.DataDir != "" }
 
-func (o *oldBackup) run(s *session.Session) error {
-	o.from.Warnings = s.Err
+func (o *oldBackup) run(con *console.Console) error {
+	o.from.Warnings = con.Err
 	if o.from.DataDir == "" || o.to.DataDir == "" {
 		return exit.Usage("Error:  --data-dir and --backup-dir are required")
 	}
@@ -210,6 +213,7 @@ func (o *oldBackup) run(s *session.Session) error {
 	return nil
 }
 
+// Restore makes a data directory from a backup, a bucket or a stopped member.
 func Restore(f *flags.Set) session.Action {
 	var r backups.Restore
 	var source BucketFlags
@@ -252,6 +256,7 @@ func Restore(f *flags.Set) session.Action {
 	}
 }
 
+// DumpLog prints the entries of a member's log.
 func DumpLog(f *flags.Set) session.Action {
 	var o backups.Dump
 	dir := directoryFlags(f)

@@ -21,9 +21,10 @@ import (
 // BucketFlags are the flags of a command that takes a backup URL in place of a file.
 type BucketFlags struct {
 	key string
-	At  *undo.Moment
+	At  *undo.Moment // nil: the latest state
 }
 
+// DefineKey defines --backup-key alone, for a command that sets At from a flag of its own.
 func (b *BucketFlags) DefineKey(f *flags.Set) {
 	f.StringVar(&b.key, "backup-key", "", "`File` with the keys for a backup URL. Default: PANDO_BACKUP_KEY.")
 }
@@ -65,7 +66,8 @@ func bucketFailure(bucket *offsite.Bucket, err error) error {
 }
 
 // WithState replays a bucket's state in a temporary directory, which lasts until use returns.
-func WithState(ctx context.Context, con *console.Console, bucket *offsite.Bucket, at time.Time, use func(*offsite.State) error) error {
+func WithState(ctx context.Context, con *console.Console, bucket *offsite.Bucket, at time.Time,
+	use func(*offsite.State) error) error {
 	return scratch.With(".", func(dir string) error {
 		state, err := bucket.Fetch(ctx, at, dir)
 		if err != nil {
@@ -82,7 +84,8 @@ func warnOfState(con *console.Console, state *offsite.State) {
 	}
 }
 
-func restoreBucket(ctx context.Context, con *console.Console, bucket *offsite.Bucket, at time.Time, r backups.Restore) error {
+func restoreBucket(ctx context.Context, con *console.Console, bucket *offsite.Bucket, at time.Time,
+	r backups.Restore) error {
 	state, err := bucket.Restore(ctx, at, r)
 	if err != nil {
 		return bucketFailure(bucket, err)

@@ -18,6 +18,7 @@ import (
 	"pando/internal/cli/session"
 )
 
+// Inspect prints what a backup, a bucket or a data directory holds.
 func Inspect(f *flags.Set) session.Action {
 	depth := f.Int("depth", 1, "Add up by this many `levels` of directories.")
 	dir := directoryFlags(f)

@@ -1,3 +1,6 @@
+// Package console owns a command's standard output and standard error: results, warnings and progress
+// bars. It keeps stored text from controlling a terminal, and passwords in URLs out of messages. It
+// reads no input, and opens no connection.
 package console
 
 import (
@@ -37,6 +40,7 @@ func New(stdout, stderr *os.File, etcdctl bool) *Console {
 // ErrIsTerminal reports whether standard error is a terminal.
 func (c *Console) ErrIsTerminal() bool { return c.errTerminal != nil }
 
+// Program returns the program's name for messages: "pando" or "etcdctl".
 func (c *Console) Program() string {
 	if c.Etcdctl {
 		return "etcdctl"
@@ -44,9 +48,10 @@ func (c *Console) Program() string {
 	return "pando"
 }
 
+// JSON reports whether results are to be printed as JSON.
 func (c *Console) JSON() bool { return c.Format == output.JSON }
 
-// Show prints a result: value with -o json, and otherwise what text writes to s.out.
+// Show prints a result: value with -o json, and otherwise what text writes to c.Out.
 func (c *Console) Show(value any, text func()) error {
 	return c.Format.Print(c.Out, value, func() error {
 		text()
@@ -55,7 +60,7 @@ func (c *Console) Show(value any, text func()) error {
 	})
 }
 
-// ShowLine is show for a text of one line.
+// ShowLine is Show for a text of one line.
 func (c *Console) ShowLine(value any, line string) error { return c.Format.Println(c.Out, value, line) }
 
 // Warn prints a warning, unless it is the same as the last one.

@@ -23,8 +23,10 @@ func (sum Size) MarshalJSON() ([]byte, error) {
 	return json.Marshal(output.WithKey(sum.Key, output.Object{"bytes": sum.Bytes, "keys": sum.Keys}))
 }
 
+// Add counts the bytes and keys of part as well.
 func (sum *Size) Add(part Size) { sum.Bytes, sum.Keys = sum.Bytes+part.Bytes, sum.Keys+part.Keys }
 
+// Largest sorts all in place, largest first, and returns the first top sizes. 0 stands for all.
 func Largest(all []Size, top int) []Size {
 	slices.SortFunc(all, func(a, b Size) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Key, b.Key))
@@ -35,8 +37,9 @@ func Largest(all []Size, top int) []Size {
 	return output.List(all)
 }
 
-func (c *Console) PrintSizes(all []Size, shown func(key string) string) {
+// PrintSizes prints a line for each size.
+func (c *Console) PrintSizes(all []Size, formatKey func(key string) string) {
 	for _, one := range all {
-		fmt.Fprintf(c.Out, "%10s %8d keys  %s\n", humanize.IBytes(one.Bytes), one.Keys, c.OneLine(shown(one.Key)))
+		fmt.Fprintf(c.Out, "%10s %8d keys  %s\n", humanize.IBytes(one.Bytes), one.Keys, c.OneLine(formatKey(one.Key)))
 	}
 }

@@ -77,7 +77,7 @@ func (r redactor) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-// Progress returns what is to be called for each of so many steps: a bar on a terminal, nothing elsewhere.
+// Progress returns a function to call after each step. It draws a bar, but only on a terminal.
 func (c *Console) Progress(what string, steps int) func() {
 	if c.errTerminal == nil || steps < 100 {
 		return func() {}

@@ -11,7 +11,7 @@ import (
 	"pando/internal/cli/keyspace"
 )
 
-// FormatKey is a key as it is printed.
+// FormatKey returns a key as it is printed.
 func (c *Console) FormatKey(key string) string {
 	switch {
 	case c.Escaped:
@@ -22,7 +22,7 @@ func (c *Console) FormatKey(key string) string {
 	return key
 }
 
-// FormatValue is a value as it is printed beside its key.
+// FormatValue returns a value as it is printed beside its key.
 func (c *Console) FormatValue(value string) string {
 	if c.Escaped {
 		return Cell(value, "")
@@ -69,7 +69,7 @@ func CommandLine(words []string) string {
 	return strings.Join(quoted, " ")
 }
 
-// WithoutPasswords is a list of URLs as a message may repeat it.
+// WithoutPasswords hides the passwords in a list of URLs, so that a message may repeat the list.
 func WithoutPasswords(urls string) string {
 	return regexp.MustCompile(`((?:^|,|//)[^:/,@]*):[^/]*@`).ReplaceAllString(config.Redacted(urls), "$1:xxxxx@")
 }

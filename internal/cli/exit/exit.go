@@ -1,3 +1,5 @@
+// Package exit has the client's exit statuses, and the errors that carry them. It prints nothing and
+// never ends the process: a command returns its error, and package ctl does both.
 package exit
 
 import (
@@ -27,14 +29,14 @@ type Error struct {
 	Cause  error  // that the text was made from, or nil
 }
 
-func (f *Error) Error() string { return f.Text }
+func (e *Error) Error() string { return e.Text }
 
 // RootCause is the error before it was given any exit status.
-func (f *Error) RootCause() error {
-	if inner, ok := errors.AsType[*Error](f.Cause); ok {
+func (e *Error) RootCause() error {
+	if inner, ok := errors.AsType[*Error](e.Cause); ok {
 		return inner.RootCause()
 	}
-	return cmp.Or(f.Cause, error(f))
+	return cmp.Or(e.Cause, error(e))
 }
 
 // With gives an error an exit status.
@@ -42,7 +44,7 @@ func With(status int, err error) *Error {
 	return &Error{Status: status, Text: Text(err), Cause: err}
 }
 
-// Usage is the failure of a command that was called in the wrong way.
+// Usage returns the error of a command that was called in the wrong way.
 func Usage(text string) *Error { return &Error{Status: StatusUsage, Text: text} }
 
 // Failed gives an error the status 1. It keeps only the text, so no advice depends on the cause.
@@ -56,13 +58,13 @@ func NoContact(err error) error {
 	return err
 }
 
-// Prefix begins the line of a failed command for keys.
+// Prefix begins an error's text, except in commands for members, users and roles.
 const Prefix = "Error:  "
 
-// Text is the line of a failed command for keys.
+// Text returns an error as etcd's client prints it.
 func Text(err error) string { return Prefix + Detail(err) }
 
-// Detail has a line for each endpoint that did not answer.
+// Detail is Text without the prefix. It has a line for each endpoint that did not answer.
 func Detail(err error) string {
 	var none *client.UnavailableError
 	if !errors.As(err, &none) {
@@ -75,7 +77,7 @@ func Detail(err error) string {
 	return text
 }
 
-// Interrupt is why a context ended: somebody wants the command to stop.
+// Interrupt is the cause of a context that a signal has ended.
 type Interrupt struct{ Signal syscall.Signal }
 
 func (i *Interrupt) Error() string { return i.Signal.String() }

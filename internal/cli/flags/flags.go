@@ -1,3 +1,5 @@
+// Package flags extends package flag with aliases, with flags between the arguments, and with the kinds
+// of values that several commands take. It does no I/O.
 package flags
 
 import (
@@ -13,14 +15,15 @@ import (
 	durations "pando/internal/host/duration"
 )
 
-// Set are those of one command, with a second name for some of them.
+// Set holds the flags of one command, with a second name for some of them.
 type Set struct {
 	*flag.FlagSet
 	Short map[string]string // flag → the letter that stands for it too
 
-	WordsAfterDashes int // how many words parse has found after "--"
+	WordsAfterDashes int // how many words ParseWords has found after "--"
 }
 
+// New returns an empty set, which prints nothing by itself.
 func New(name string) *Set {
 	f := &Set{FlagSet: flag.NewFlagSet(name, flag.ContinueOnError), Short: map[string]string{}}
 	f.SetOutput(io.Discard) // the caller prints the error
@@ -48,6 +51,7 @@ type Duration time.Duration
 
 func (d *Duration) String() string { return time.Duration(*d).String() }
 
+// Set implements flag.Value.
 func (d *Duration) Set(text string) error {
 	value, err := durations.Parse(text, time.Second)
 	if err != nil {
@@ -60,7 +64,7 @@ func (d *Duration) Set(text string) error {
 	return nil
 }
 
-// ExactlyOne is for flags that exclude each other.
+// ExactlyOne reports whether exactly one of several flags that exclude each other was given.
 func ExactlyOne(given ...bool) bool {
 	first := slices.Index(given, true)
 	return first >= 0 && !slices.Contains(given[first+1:], true)
@@ -69,8 +73,8 @@ func ExactlyOne(given ...bool) bool {
 // negative is what looks like a flag and is a value: `set /a -5`.
 var negative = regexp.MustCompile(`^-[0-9.]+$`)
 
-// ParseWords reads flags wherever they stand between the words, and returns the words. What follows "--" are words.
-// With rest > 0 flags end behind that many words: what comes then is a command line of its own.
+// ParseWords reads flags wherever they stand, and returns the other words. Flags end at "--". If rest is
+// positive, they also end at the first word after rest words, which begins another command line.
 func (f *Set) ParseWords(args []string, rest int) (words []string, err error) {
 	for len(args) > 0 {
 		word := args[0]
@@ -93,7 +97,7 @@ func (f *Set) ParseWords(args []string, rest int) (words []string, err error) {
 	return words, nil
 }
 
-// Length is how many words the flag takes that args begin with.
+// Length returns how many words belong to the flag that args begin with.
 func Length(set *flag.FlagSet, args []string) int {
 	name, _, inline := strings.Cut(strings.TrimLeft(args[0], "-"), "=")
 	fl := set.Lookup(name)
@@ -103,12 +107,13 @@ func Length(set *flag.FlagSet, args []string) int {
 	return 2
 }
 
+// IsBool reports whether a flag takes no value.
 func IsBool(fl *flag.Flag) bool {
 	b, ok := fl.Value.(interface{ IsBoolFlag() bool })
 	return ok && b.IsBoolFlag()
 }
 
-// Inherit adds the flags of another set, but for those that f has itself: `lock --timeout` is not the client's.
+// Inherit adds the flags of another set. The flags of f win: `lock` has its own --timeout.
 func (f *Set) Inherit(other *Set) {
 	other.VisitAll(func(fl *flag.Flag) {
 		if f.Lookup(fl.Name) == nil {
@@ -117,12 +122,13 @@ func (f *Set) Inherit(other *Set) {
 	})
 }
 
+// Name returns the name of the flag in a word such as --ttl=5.
 func Name(word string) string {
 	name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
 	return name
 }
 
-// Moment defines a flag that sets a moment.
+// Moment defines a flag that takes an index, a time, or a while ago.
 func (f *Set) Moment(to **undo.Moment, name, usage string) {
 	f.Func(name, usage, func(text string) error {
 		m, err := undo.ParseMoment(text, time.Now())

@@ -23,6 +23,7 @@ import (
 	"pando/internal/cli/session"
 )
 
+// Edit opens a value in the user's editor, and saves it unless the key has changed meanwhile.
 func Edit(f *flags.Set) session.Action {
 	format := f.String("format", "", "`Format` that the text must have: json, yaml or toml.")
 	return func(ctx context.Context, s *session.Session, words []string) error {

@@ -12,6 +12,7 @@ import (
 	"pando/internal/cli/session"
 )
 
+// Elect becomes the leader and runs a program, or with --listen prints who leads.
 func Elect(f *flags.Set) session.Action {
 	ttl := leaseTTL
 	f.Var(&ttl, "ttl", "`Seconds` after which a leader that has died is no longer one.")

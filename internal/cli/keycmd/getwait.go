@@ -14,6 +14,7 @@ import (
 	"pando/internal/host/wait"
 )
 
+// ErrStillMissing is part of the error of a `get --wait` that ends before its key exists.
 var ErrStillMissing = errors.New("the key does not exist")
 
 // keyWaiter is one call of `get --wait`. It outlasts starts, restarts and elections.

@@ -1,3 +1,6 @@
+// Package keycmd has the commands for single keys: reading, writing, watching and editing them, and
+// holding them as locks. It reaches the cluster only through a session. Edit, ExecWatch, Lock and Elect
+// start other programs, which write to the standard streams without the console.
 package keycmd
 
 import (
@@ -34,6 +37,7 @@ func readValue(s *session.Session, words []string) (string, error) {
 // ErrDirectory is why `get` fails without -r.
 var ErrDirectory = errors.New("is a directory")
 
+// Get prints a value, or with -r all values in a directory.
 func Get(f *flags.Set) session.Action {
 	var o client.GetOptions
 	f.BoolVar(&o.Sorted, "sort", false, "Sort the result.")
@@ -98,6 +102,7 @@ func getBelow(ctx context.Context, s *session.Session, space keyspace.Space, dir
 	return nil
 }
 
+// Set writes a value.
 func Set(f *flags.Set) session.Action {
 	ttl := f.TTL()
 	withValue := f.String("swap-with-value", "", "Write only if this is the `value` now.")
@@ -107,6 +112,7 @@ func Set(f *flags.Set) session.Action {
 	}
 }
 
+// Mk writes a value if the key does not exist.
 func Mk(f *flags.Set) session.Action {
 	ttl := f.TTL()
 	inOrder := f.Bool("in-order", false, "Make a key in the directory KEY, named so that it comes after those before it.")
@@ -123,6 +129,7 @@ func Mk(f *flags.Set) session.Action {
 	}
 }
 
+// Update writes a value if the key exists.
 func Update(f *flags.Set) session.Action {
 	ttl := f.TTL()
 	return func(ctx context.Context, s *session.Session, words []string) error {
@@ -155,10 +162,13 @@ func writeWith(ctx context.Context, s *session.Session, words []string,
 	})
 }
 
+// Mkdir creates a directory if the name is free.
 func Mkdir(f *flags.Set) session.Action { return writeDir(f, client.Absent) }
 
+// Setdir creates a directory, also in place of a key.
 func Setdir(f *flags.Set) session.Action { return writeDir(f, client.Whatever) }
 
+// Updatedir changes a directory's TTL.
 func Updatedir(f *flags.Set) session.Action { return writeDir(f, client.Present) }
 
 func writeDir(f *flags.Set, exist client.Exist) session.Action {
@@ -172,6 +182,7 @@ func writeDir(f *flags.Set, exist client.Exist) session.Action {
 	})
 }
 
+// Rm removes a key or a directory.
 func Rm(f *flags.Set) session.Action {
 	var o client.DeleteOptions
 	f.BoolVar(&o.Dir, "dir", false, "Remove an empty directory, or a key.")
@@ -190,6 +201,7 @@ func Rm(f *flags.Set) session.Action {
 	}
 }
 
+// Rmdir removes an empty directory or a key.
 func Rmdir(*flags.Set) session.Action {
 	return remove(&client.DeleteOptions{Dir: true})
 }
@@ -207,6 +219,7 @@ func remove(o *client.DeleteOptions) session.Action {
 	})
 }
 
+// Ls lists a directory.
 func Ls(f *flags.Set) session.Action {
 	var o client.GetOptions
 	f.BoolVar(&o.Sorted, "sort", false, "Sort the result.")

@@ -24,6 +24,7 @@ const (
 
 const leaseTTL = flags.Duration(10 * time.Second)
 
+// Lock holds a lock while a program runs, or until a signal arrives.
 func Lock(f *flags.Set) session.Action {
 	ttl, patience := leaseTTL, flags.Duration(0)
 	f.Var(&ttl, "ttl", "`Seconds` after which the lock of a process that has died is free.")

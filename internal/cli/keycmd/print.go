@@ -32,7 +32,7 @@ func printResponse(con *console.Console, r *client.Response) error {
 	return nil
 }
 
-// printListing is print for a directory. Of a v3 directory, whose nodes arrive page by page, it
+// printListing is printResponse for a directory. Of a v3 directory, whose nodes arrive page by page, it
 // prints the given ones.
 func printListing(con *console.Console, l *keyspace.Listing, nodes keyspace.Nodes) error {
 	switch {
@@ -80,7 +80,7 @@ func printExtended(con *console.Console, r *client.Response) {
 	}
 }
 
-// printDir is print for commands about directories, which have nothing to say in the simple format.
+// printDir is printResponse for commands about directories, which have nothing to say in the simple format.
 func printDir(con *console.Console, r *client.Response) error {
 	if con.Format == "simple" {
 		return nil

@@ -32,6 +32,7 @@ func (w *watchFlags) define(f *flags.Set) {
 	f.Uint64Var(&w.after, "after-index", 0, "Begin with what came after this `index`.")
 }
 
+// Watch prints the next change of a key, or with --forever every change.
 func Watch(f *flags.Set) session.Action {
 	var w watchFlags
 	w.define(f)
@@ -89,6 +90,7 @@ func follow(ctx context.Context, s *session.Session, space keyspace.Space, key s
 // maxCommands is how many commands of exec-watch run at the same time; further changes wait.
 const maxCommands = 64
 
+// ExecWatch runs a program for each change of a key.
 func ExecWatch(f *flags.Set) session.Action {
 	var w watchFlags
 	w.define(f)

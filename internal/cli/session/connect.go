@@ -29,7 +29,7 @@ func (s *Session) Connect(ctx context.Context) (*client.Client, error) {
 	return c, s.Sync(ctx, c)
 }
 
-// Sync is connect for a client that exists already.
+// Sync is Connect for a client that exists already.
 func (s *Session) Sync(ctx context.Context, c *client.Client) error {
 	if !s.NoSync {
 		s.debugf("start to sync cluster using endpoints(%s)\n", strings.Join(c.Endpoints(), ","))

@@ -17,7 +17,7 @@ import (
 	"pando/internal/cli/v3conn"
 )
 
-// Describe is detail, in plain words under the name pando.
+// Describe is exit.Detail, but uses plain words under the name pando.
 func (s *Session) Describe(err error) string {
 	none, ok := errors.AsType[*client.UnavailableError](err)
 	if !ok || s.Etcdctl {
@@ -51,6 +51,7 @@ func VacantAddresses(err error) (addresses []string) {
 	return addresses
 }
 
+// WantsCertificate reports whether the server has asked for a client certificate in vain.
 func WantsCertificate(err error) bool { return strings.Contains(err.Error(), "certificate required") }
 
 // HintAtTLS says how to get at a server that speaks TLS, after a command has failed without valid certificates.

@@ -16,16 +16,15 @@ import (
 	durations "pando/internal/host/duration"
 )
 
-// globals are the flags that every command takes.
+// globals are the values of the global flags that only this package reads.
 type globals struct {
 	endpoints, endpoint, peers string
 	discoverySRV               string
 	insecureDiscovery          bool
-	NoSync, debug              bool
+	debug                      bool
 	certFile, keyFile, caFile  string
 	username, passwordFile     string
-	Timeout, totalTimeout      time.Duration
-	Help, Version              bool
+	totalTimeout               time.Duration
 }
 
 const (
@@ -90,6 +89,7 @@ func (s *Session) Variable(name string) string {
 	return cmp.Or(own, os.Getenv("ETCDCTL_"+name))
 }
 
+// NamesEndpoints reports whether a flag lists the endpoints.
 func (s *Session) NamesEndpoints() bool { return s.endpoints+s.endpoint+s.peers != "" }
 
 // NoteFlag records that a flag was given, and warns if its value is empty.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 )
 
+// ErrTotalTimeout is wrapped by the cause of a context that --total-timeout has ended.
 var ErrTotalTimeout = errors.New("the command took longer than --total-timeout")
 
 // timeLimit is --total-timeout. Its clock stops while the command waits for input.

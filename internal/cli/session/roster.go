@@ -13,13 +13,13 @@ import (
 
 // Roster is the member list, for commands that ask each member.
 type Roster struct {
-	Members []client.Member
-	cfg     client.Config   // its first endpoint gave the list
-	origin  identity.Server // who answers there
+	Members []client.Member // as the first endpoint of cfg lists them
+	cfg     client.Config
+	origin  identity.Server // who answers at that endpoint
 	ask     identity.Ask
 }
 
-// ReadRoster needs no leader.
+// ReadRoster asks for the members, which works without a leader.
 func ReadRoster(ctx context.Context, c *client.Client) (r Roster, err error) {
 	if r.Members, err = c.Members(ctx); err != nil {
 		return r, err
@@ -67,7 +67,7 @@ func (r Roster) Health(ctx context.Context, m client.Member, url string) (client
 	return h, reason(err)
 }
 
-// HealthAt asks one URL.
+// HealthAt asks the server at one URL whether it is healthy.
 func (s *Session) HealthAt(ctx context.Context, url string) (client.Health, error) {
 	c, err := s.clientOf([]string{url})
 	if err != nil {

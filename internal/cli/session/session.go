@@ -1,3 +1,6 @@
+// Package session gives a command its way to the cluster. It owns the global flags and their variables,
+// standard input, --total-timeout, and the diagnosis of a failed connection. It connects only when a
+// command asks, prints only to its console, and imports no command.
 package session
 
 import (
@@ -12,7 +15,7 @@ import (
 	"pando/internal/endpoint/doubt"
 )
 
-// Action carries a command out with the words that are no flags.
+// Action runs a command. It receives the arguments that are not flags.
 type Action func(ctx context.Context, s *Session, words []string) error
 
 // Session is one run of a command: its console, its input, and the flags that every command takes.
@@ -22,6 +25,10 @@ type Session struct {
 	In    io.Reader       // standard input; read it inside AwaitInput
 	Given map[string]bool // the names of the flags on the command line
 	At    *undo.Moment    // the value of --at, or nil
+
+	Timeout       time.Duration // --timeout, which a command may shorten before it connects
+	NoSync        bool          // --no-sync
+	Help, Version bool          // --help and --version
 
 	command      string // the name of the command
 	limit        timeLimit
@@ -35,7 +42,8 @@ func New(con *console.Console, stdin io.Reader) *Session {
 	return &Session{Console: con, In: stdin, Given: map[string]bool{}}
 }
 
-// Begin bounds a command by --total-timeout. With --v3 any command may read many pages.
+// Begin returns the context for a command's Action, which --total-timeout ends. A long command has no
+// limit by default. Nor has a command with --v3, which may read many pages.
 func (s *Session) Begin(ctx context.Context, command string, long bool) (context.Context, context.CancelFunc) {
 	s.command = command
 	ctx, cancel := context.WithCancelCause(doubt.Track(ctx, &s.doubted))

@@ -36,7 +36,8 @@ func (s *Session) WithSpace(ctx context.Context, at Target, do func(keyspace.Spa
 	return s.WithSpaceOf(ctx, c, true, at, s.atMoment(ctx, c, do))
 }
 
-// WithSpaceOf is on for any cluster. With sync it asks for the members, unless --no-sync was given.
+// WithSpaceOf is WithSpace for any cluster, but does not apply --at. With sync it asks for the members,
+// unless --no-sync was given.
 func (s *Session) WithSpaceOf(ctx context.Context, c *client.Client, sync bool, at Target,
 	do func(keyspace.Space) error) (err error) {
 	if at.Auth && !s.Etcdctl {
@@ -68,6 +69,7 @@ func (s *Session) WithSpaceOf(ctx context.Context, c *client.Client, sync bool, 
 	return do(space)
 }
 
+// V2Space returns the v2 keys of a client's cluster.
 func (s *Session) V2Space(c *client.Client) keyspace.Space {
 	return &keyspace.V2{Client: c, Warn: s.Warn}
 }
@@ -102,9 +104,10 @@ func (s *Session) CleanName(word string) string {
 	return path.Clean(Slashed(word))
 }
 
+// Slashed returns a v2 key with exactly one leading slash.
 func Slashed(key string) string { return "/" + strings.TrimLeft(key, "/") }
 
-// KeyArg is the key that a command is about.
+// KeyArg returns the key that the first argument names.
 func (s *Session) KeyArg(words []string) (string, error) {
 	if len(words) == 0 || s.KeyName(words[0]) == "" {
 		return "", exit.Usage("Error:  key required")
@@ -112,7 +115,7 @@ func (s *Session) KeyArg(words []string) (string, error) {
 	return s.KeyName(words[0]), nil
 }
 
-// DirArg is the directory that a command is about: the root, unless it names one.
+// DirArg returns the directory that the first argument names, or else the root.
 func (s *Session) DirArg(words []string) string {
 	if len(words) == 0 {
 		return keyspace.Root
@@ -162,7 +165,8 @@ func (s *Session) ReadDir(ctx context.Context, space keyspace.Space, dir string,
 }
 
 // atMoment has do read at the moment that --at names, if there is one.
-func (s *Session) atMoment(ctx context.Context, c *client.Client, do func(keyspace.Space) error) func(keyspace.Space) error {
+func (s *Session) atMoment(ctx context.Context, c *client.Client,
+	do func(keyspace.Space) error) func(keyspace.Space) error {
 	if s.At == nil {
 		return do
 	}

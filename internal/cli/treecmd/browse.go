@@ -17,6 +17,7 @@ import (
 	"pando/internal/cli/session"
 )
 
+// Tree draws a directory with everything below it.
 func Tree(f *flags.Set) session.Action {
 	depth := f.Int("depth", 0, "Show this many `levels`. 0: all.")
 	return func(ctx context.Context, s *session.Session, words []string) error {
@@ -122,6 +123,7 @@ func drawTree(con *console.Console, dir string, l *keyspace.Listing, depth int) 
 // largest is how many lines `du` shows of each kind.
 const largest = 20
 
+// Du prints the largest directories and values.
 func Du(f *flags.Set) session.Action {
 	top := f.Int("top", largest, "Show this many `lines` of each kind. 0: all.")
 	return func(ctx context.Context, s *session.Session, words []string) error {

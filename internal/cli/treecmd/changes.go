@@ -1,3 +1,7 @@
+// Package treecmd has the commands for whole directories: browsing, comparing, copying, exporting,
+// importing, mirroring, sharing and undoing them. Most of them compare two sorted streams of nodes, and
+// print or write the differences. The package reaches clusters through a session, reads the files that
+// the user names, and opens buckets through backupcmd.
 package treecmd
 
 import (
@@ -233,8 +237,9 @@ func applyChanges(ctx context.Context, con *console.Console, verb string, c comp
 	return count, write(ctx, writes, copyOptions(con, written))
 }
 
-// applyAndPrune is apply with the removals last, so that a refused write leaves the old keys in place.
-func applyAndPrune(ctx context.Context, con *console.Console, writing string, c comparison, exist client.Exist) (tally, error) {
+// applyAndPrune is applyChanges with the removals last, so a refused write leaves the old keys in place.
+func applyAndPrune(ctx context.Context, con *console.Console, writing string, c comparison,
+	exist client.Exist) (tally, error) {
 	removes := false
 	inKeyOrder := keyspace.Map(keyspace.Merge(c.have, c.want), func(p keyspace.Pair) (change, bool) {
 		ch, differs := c.changeOf(p)
@@ -268,7 +273,8 @@ func applyAndPrune(ctx context.Context, con *console.Console, writing string, c 
 }
 
 // applySwaps sums up the changes that it has made, and returns their keys.
-func applySwaps(ctx context.Context, con *console.Console, c comparison, swaps []*keyspace.Swap) (tally, map[string]bool, error) {
+func applySwaps(ctx context.Context, con *console.Console, c comparison,
+	swaps []*keyspace.Swap) (tally, map[string]bool, error) {
 	count, done := tally{}, map[string]bool{}
 	for _, swap := range swaps {
 		first := swap.Creations[0].Key
@@ -324,7 +330,7 @@ func conditional(changes iter.Seq2[change, error]) iter.Seq2[keyspace.Write, err
 // swaps reports whether a key becomes a directory, or the reverse.
 func (ch change) swaps() bool { return ch.was != nil && ch.was.Dir != ch.Dir }
 
-// copyOptions are the options for keys from a file or another cluster. step is called after each write.
+// copyOptions are for keys from a file or another cluster. step is called after each write.
 func copyOptions(con *console.Console, step func()) keyspace.WriteOptions {
 	return keyspace.WriteOptions{Foreign: true, Done: func(w keyspace.Write, err error) error {
 		step()

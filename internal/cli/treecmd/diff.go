@@ -19,6 +19,7 @@ const (
 	statusNoDiff    = 2 // what could not be compared
 )
 
+// Diff compares a directory with a file, another cluster or its past. It exits as diff(1) does.
 func Diff(ctx context.Context, s *session.Session, words []string) error {
 	if len(words) < 2 && s.At != nil {
 		return diffSince(ctx, s, s.CleanName(s.DirArg(words)))

@@ -31,6 +31,7 @@ import (
 //	yaml   a: {b: "1"}, without TTLs
 var exportFormats = []string{"json", "flat", "yaml"}
 
+// Export prints a directory in a format that Import reads, or copies it to the v3 API.
 func Export(f *flags.Set) session.Action {
 	format := f.String("format", "json", "`Format`: json (what the API answers), flat (a list) or yaml (nested, without TTLs).")
 	toV3 := f.String("to-etcd3", "", "`URL` of a cluster: write the keys to its v3 API, with leases for TTLs, and print none.")

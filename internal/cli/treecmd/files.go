@@ -76,8 +76,8 @@ func readKeys(con *console.Console, name string, content *io.SectionReader) (*v3
 			return &v3file.File{Dir: l.Dir, Whole: l.Whole, Count: l.Count, Nodes: nodes, Unopened: l.Unopened}, nil
 		}
 	}
-	file, kind, strict := readV3File(con, content)
-	if file == nil && (!isV3File(con, kind) || content.Size() <= maxEdited) {
+	file, kind, strict := readV3File(content, con.V3)
+	if file == nil && (!isV3File(kind, con.V3) || content.Size() <= maxEdited) {
 		text, err := io.ReadAll(content)
 		if err == nil {
 			text, err = keyfile.PlainText(text)
@@ -88,7 +88,7 @@ func readKeys(con *console.Console, name string, content *io.SectionReader) (*v3
 		if content = inMemory(text); v3file.KindOf(content) != v3file.YAML {
 			content = inMemory(keyfile.StrictJSON(text))
 		}
-		if file, kind, strict = readV3File(con, content); file == nil && !isV3File(con, kind) {
+		if file, kind, strict = readV3File(content, con.V3); file == nil && !isV3File(kind, con.V3) {
 			if file, err = parseFile(con, text); err != nil {
 				return nil, cmp.Or(strict, err)
 			}
@@ -103,9 +103,9 @@ func readKeys(con *console.Console, name string, content *io.SectionReader) (*v3
 }
 
 // readV3File returns neither a file nor an error if the content is not for package v3file.
-func readV3File(con *console.Console, content *io.SectionReader) (*v3file.File, v3file.Kind, error) {
+func readV3File(content *io.SectionReader, v3 bool) (*v3file.File, v3file.Kind, error) {
 	kind := v3file.KindOf(content)
-	if !isV3File(con, kind) && !(kind == v3file.List && con.V3) {
+	if !isV3File(kind, v3) && !(kind == v3file.List && v3) {
 		return nil, kind, nil
 	}
 	file, err := v3file.Read(content)
@@ -115,8 +115,8 @@ func readV3File(con *console.Console, content *io.SectionReader) (*v3file.File, 
 	return file, kind, nil
 }
 
-func isV3File(con *console.Console, kind v3file.Kind) bool {
-	return kind == v3file.Export || kind == v3file.YAML || kind == v3file.Etcdctl && con.V3
+func isV3File(kind v3file.Kind, v3 bool) bool {
+	return kind == v3file.Export || kind == v3file.YAML || (kind == v3file.Etcdctl && v3)
 }
 
 func inMemory(text []byte) *io.SectionReader {

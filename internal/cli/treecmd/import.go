@@ -26,6 +26,7 @@ type importFlags struct {
 // atomicRetries is how often --atomic begins again because a key has changed since it was read.
 const atomicRetries = 10
 
+// Import writes the keys of a file, where they differ from the cluster's.
 func Import(f *flags.Set) session.Action {
 	var i importFlags
 	f.StringVar(&i.to, "to", "", "`Directory` to write to, in place of the one that was exported.")
@@ -35,7 +36,7 @@ func Import(f *flags.Set) session.Action {
 	f.BoolVar(&i.atomic, "atomic", false, atomicHelp)
 	f.StringVar(&i.legacySnapshot, "snap", "", "`File`: a snapshot of etcd 0.4. No longer supported.")
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		if err := i.checkLegacy(s, words); err != nil {
+		if err := i.checkLegacy(s.Console, words); err != nil {
 			return err
 		}
 		name := "-"
@@ -58,12 +59,12 @@ func Import(f *flags.Set) session.Action {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 			return s.WithSpace(ctx, session.Target{Key: file.Dir, Whole: true}, func(space keyspace.Space) error {
-				err := i.write(ctx, s, space, file, named)
+				err := i.write(ctx, s.Console, space, file, named)
 				if !i.atomic {
 					return err
 				}
 				for again := atomicRetries; again > 0 && keyspace.Overtaken(err); again-- {
-					err = i.write(ctx, s, space, file, named)
+					err = i.write(ctx, s.Console, space, file, named)
 				}
 				return noteUnchanged(s.Console, err)
 			})
@@ -72,12 +73,12 @@ func Import(f *flags.Set) session.Action {
 }
 
 // checkLegacy answers what scripts for etcd 2.3 ask for: the contents of an etcd 0.4.
-func (i *importFlags) checkLegacy(s *session.Session, words []string) error {
+func (i *importFlags) checkLegacy(con *console.Console, words []string) error {
 	say := func(text string) error {
-		if !s.Etcdctl {
+		if !con.Etcdctl {
 			return exit.Usage(text)
 		}
-		fmt.Fprintln(s.Out, text)
+		fmt.Fprintln(con.Out, text)
 		return &exit.Error{Status: exit.StatusUsage}
 	}
 	switch {
@@ -86,14 +87,14 @@ func (i *importFlags) checkLegacy(s *session.Session, words []string) error {
 			return say("cannot read snapshot file " + i.legacySnapshot)
 		}
 		return say("snapshots of etcd 0.4 are no longer read: start etcd 2.3 on that directory, which converts it")
-	case s.Etcdctl && len(words) == 0:
+	case con.Etcdctl && len(words) == 0:
 		return say("no snapshot file provided (use --snap)")
 	}
 	return nil
 }
 
 // write makes the directory what the file says.
-func (i *importFlags) write(ctx context.Context, s *session.Session, space keyspace.Space,
+func (i *importFlags) write(ctx context.Context, con *console.Console, space keyspace.Space,
 	file *v3file.File, named names) error {
 	o := everythingSpilled()
 	o.Live = !i.atomic
@@ -109,20 +110,20 @@ func (i *importFlags) write(ctx context.Context, s *session.Session, space keysp
 			ch.sign == '-' && i.prune && named.cover(space, file, ch.Key)
 	}}
 	if !i.ifAbsent {
-		c.otherExpiry = expiryWarning(s.Console)
+		c.otherExpiry = expiryWarning(con)
 	}
 	if i.prune && len(file.Unopened) > 0 {
-		if err := checkUnopened(s.Console, c, file.Unopened); err != nil {
+		if err := checkUnopened(con, c, file.Unopened); err != nil {
 			return err
 		}
 	}
 	if i.prune && i.to == "" && file.Range.Revision > 0 {
-		if err := checkRange(s.Console, c, file, named); err != nil {
+		if err := checkRange(con, c, file, named); err != nil {
 			return err
 		}
 	}
 	if i.dryRun {
-		_, err := printChanges(s.Console, c.changes())
+		_, err := printChanges(con, c.changes())
 		return err
 	}
 	exist := client.Whatever
@@ -132,19 +133,19 @@ func (i *importFlags) write(ctx context.Context, s *session.Session, space keysp
 	var summary tally
 	switch {
 	case i.atomic:
-		summary, err = importAtomically(ctx, s.Console, c, i.prune)
+		summary, err = importAtomically(ctx, con, c, i.prune)
 	case i.prune:
-		summary, err = applyAndPrune(ctx, s.Console, "importing", c, exist)
+		summary, err = applyAndPrune(ctx, con, "importing", c, exist)
 	default:
-		summary, err = applyChanges(ctx, s.Console, "importing", c, space.Write, exist)
+		summary, err = applyChanges(ctx, con, "importing", c, space.Write, exist)
 	}
 	if err != nil {
 		return err
 	}
 	if !named.hasKeys {
-		warnOfEmptySource(s.Console, "the file", file.Dir, summary['-'])
+		warnOfEmptySource(con, "the file", file.Dir, summary['-'])
 	}
-	return s.ShowLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", s.FormatKey(file.Dir), summary))
+	return con.ShowLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", con.FormatKey(file.Dir), summary))
 }
 
 // checkUnopened refuses to remove keys from directories that a listing may not have looked into.

@@ -33,6 +33,7 @@ const (
 // the mirror compare both sides again.
 var errReshaped = errors.New("a directory of the source was removed or replaced")
 
+// Mirror copies a directory to another cluster, and then repeats its changes there.
 func Mirror(f *flags.Set) session.Action {
 	once := f.Bool("once", false, "Copy what is there now, and end.")
 	prune := f.Bool("prune", false, "Remove at the destination what is not, or no longer, at the source.")

@@ -16,8 +16,10 @@ import (
 	"pando/internal/cli/session"
 )
 
+// Cp copies a key or a directory.
 func Cp(f *flags.Set) session.Action { return transfer(f, false) }
 
+// Mv moves a key or a directory.
 func Mv(f *flags.Set) session.Action { return transfer(f, true) }
 
 // transfer writes a key, or with -r a directory, to another place, which must not exist. To move it, each key
@@ -85,7 +87,8 @@ func transferred(ctx context.Context, con *console.Console, space keyspace.Space
 }
 
 // writeCopies stops at the first failure, and then says what it leaves behind.
-func writeCopies(ctx context.Context, s *session.Session, space keyspace.Space, all keyspace.Nodes, from, to string) error {
+func writeCopies(ctx context.Context, s *session.Session, space keyspace.Space, all keyspace.Nodes,
+	from, to string) error {
 	copies := keyspace.Map(all, func(n *client.Node) (keyspace.Write, bool) {
 		return keyspace.Write{Node: movedNode(s, n, from, to), Exist: client.Absent}, true
 	})
@@ -102,7 +105,8 @@ func writeCopies(ctx context.Context, s *session.Session, space keyspace.Space, 
 
 // removeCopied removes what was copied. A key that was written meanwhile stays, and so do the
 // directories above it.
-func removeCopied(ctx context.Context, con *console.Console, space keyspace.Space, all keyspace.Nodes, from, to string) error {
+func removeCopied(ctx context.Context, con *console.Console, space keyspace.Space, all keyspace.Nodes,
+	from, to string) error {
 	all, err := leavesFirst(space, all)
 	if err != nil {
 		return err
@@ -122,7 +126,8 @@ func removeCopied(ctx context.Context, con *console.Console, space keyspace.Spac
 		case errors.Is(err, client.ErrUnknownOutcome) && !con.Etcdctl:
 			return fmt.Errorf("%s was copied, and may have been removed: %w", con.FormatKey(w.Key), err)
 		case client.IsCode(err, client.CodeKeyNotFound):
-			return fmt.Errorf("%s was moved or removed meanwhile, and the copy at %s stays: %w", con.FormatKey(w.Key), con.FormatKey(to), err)
+			return fmt.Errorf("%s was moved or removed meanwhile, and the copy at %s stays: %w",
+				con.FormatKey(w.Key), con.FormatKey(to), err)
 		case client.IsCode(err, client.CodeNotEmpty):
 			return fmt.Errorf("%s stays, because it has hidden or new keys that were not copied: %w", con.FormatKey(w.Key), err)
 		case !client.IsCode(err, client.CodeTestFailed):
@@ -136,6 +141,7 @@ func removeCopied(ctx context.Context, con *console.Console, space keyspace.Spac
 	return err
 }
 
+// Prune removes the empty directories below a directory.
 func Prune(*flags.Set) session.Action {
 	return session.OnKey(nil, func(ctx context.Context, s *session.Session, space keyspace.Space, dir string) error {
 		l, err := space.Read(ctx, dir, everything())

@@ -19,6 +19,7 @@ import (
 	"pando/internal/cli/session"
 )
 
+// Share begins, ends or lists the sharing of directories between the two APIs.
 func Share(f *flags.Set) session.Action {
 	keep := f.String("keep", "", "Where both APIs have keys that differ, those of this `API` win: v2 or v3.")
 	end := f.Bool("end", false, "End it. Both APIs keep a copy; with --keep only that one does.")

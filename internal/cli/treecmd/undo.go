@@ -37,6 +37,7 @@ type undoing struct {
 	result    undoReport
 }
 
+// Undo puts a directory back as it was, after it has shown the changes.
 func Undo(f *flags.Set) session.Action {
 	var u undoing
 	f.Moment(&u.before, "before",
@@ -64,6 +65,7 @@ func Undo(f *flags.Set) session.Action {
 	}
 }
 
+// ErrNoMoment means that `undo` was not given exactly one state to go back to.
 var ErrNoMoment = errors.New("say how far to go back, with one of --before INDEX, --to TIME and --from BACKUP")
 
 func (u *undoing) check(words []string) error {
@@ -326,7 +328,7 @@ func (u *undoing) command(before uint64) string {
 	return console.CommandLine(slices.Concat(words, dir, options))
 }
 
-// undoProgress is progress, which writes a line for each tenth of a long undo where there is no
+// undoProgress is Console.Progress, but writes a line for each tenth of a long undo where there is no
 // terminal: somebody waits for it.
 func (u *undoing) undoProgress(steps int) func() {
 	if u.s.ErrIsTerminal() || steps < 1000 {

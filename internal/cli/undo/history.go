@@ -7,6 +7,7 @@ import (
 	"pando/client"
 )
 
+// SinceOf returns a moment that is not an index in the form of client.HistoryOptions.Since.
 func SinceOf(m Moment) string {
 	if m.Time.IsZero() {
 		return m.Ago.String()
@@ -14,6 +15,7 @@ func SinceOf(m Moment) string {
 	return m.Time.Format(time.RFC3339Nano)
 }
 
+// HasRecords reports whether the cluster's history has any record that matches o.
 func HasRecords(ctx context.Context, c *client.Client, o client.HistoryOptions) (found bool, err error) {
 	_, err = c.History(ctx, o, func(client.Record) error {
 		found = true
