@@ -16,6 +16,30 @@ var rooms = map[string]map[string][]string{
 		"parse":   {"wire"},
 		"wire":    {},
 	},
+	"internal/cli": {
+		"keycmd":    commandImports("job", "v3file"),
+		"treecmd":   commandImports("backupcmd", "keyfile", "spill", "undo", "v3file"),
+		"admincmd":  commandImports("migrate", "survey", "undo"),
+		"backupcmd": commandImports("undo"),
+
+		"session": {"console", "exit", "flags", "keyspace", "localmember", "tlsvars", "undo", "v3conn"},
+		"console": {"keyspace", "output"},
+		"flags":   {"undo"},
+		"exit":    {"v3conn"},
+
+		"etcdctl3": {"localmember", "tlsvars"},
+		"keyfile":  {"spill"},
+		"keyspace": {"spill", "v3conn"},
+		"migrate":  {"v3conn"},
+		"survey":   {"v3conn"},
+		"undo":     {"keyspace"},
+		"v3file":   {"keyfile", "keyspace"},
+	},
+}
+
+// commandImports adds the rooms that every command may import.
+func commandImports(own ...string) []string {
+	return append(own, "session", "console", "flags", "exit", "keyspace", "output", "v3conn")
 }
 
 // roomOf returns the room of a folder in which a package lies, or "" if the package lies elsewhere.
