@@ -76,7 +76,7 @@ function Backups({ now }) {
   return html`<p>Last backup: ${each.flatMap((one, i) => (i ? [', ', one] : [one]))}</p>`;
 }
 
-const slow = 0.1; // seconds from which a time is marked
+const slow = 0.1; // seconds from which a disk's time is marked
 const idle = 'idle'; // no write was timed within the last minute
 
 // A narrow screen shows a card for each member, and puts data-label before each figure.
@@ -84,7 +84,7 @@ const idle = 'idle'; // no write was timed within the last minute
 function Member({ now, m, lost }) {
   const { status } = m;
   /** @param {number} seconds */
-  const time = (seconds) => (seconds ? html`<span class=${seconds > slow ? 'bad' : ''}>${brief(seconds)}</span>` : idle);
+  const time = (seconds, limit = Infinity) => (seconds ? html`<span class=${seconds > limit ? 'bad' : ''}>${brief(seconds)}</span>` : idle);
   const { tone, text } = healthOf(now, m, lost);
   return html`<tr class=${tone === 'bad' ? 'unwell' : ''}>
     <td><strong>${m.name || 'new'}</strong> <small>${m.id}</small></td>
@@ -92,7 +92,7 @@ function Member({ now, m, lost }) {
     <td>${m.id === now.leader ? html`<strong class="leader">leader</strong>` : m.role}${m.avoidsLeadership && html` <small>avoids leading</small>`}</td>
     <td><span class="state ${tone}">${text}</span>
       ${!lost && !!status?.uptimeSeconds && html` <small>up ${duration(status.uptimeSeconds)}</small>`}</td>
-    <td data-label="disk">${status && html`${time(status.syncSeconds)} <small>${status.diskFree >= 2 ** 60 ? 'no limit' : `${size(status.diskFree)} free`}</small>`}</td>
+    <td data-label="disk">${status && html`${time(status.syncSeconds, slow)} <small>${status.diskFree >= 2 ** 60 ? 'no limit' : `${size(status.diskFree)} free`}</small>`}</td>
     <td data-label="replication">${status && !!now.leader && m.id !== now.leader && time(m.replicationSeconds)}</td>
     <td data-label="index">${status && html`${status.applied} ${m.behind > 0 && html`<small>${m.behind} behind</small>`}`}</td>
     <td data-label="version">${status?.version}</td>
