@@ -14,28 +14,44 @@ import (
 	"pando/urls"
 )
 
-// caFiles maps each pool that FollowCAs has made to the name of its file. A tls.Config has no hook for a
+// caFiles maps each pool that caFile.follow has made to its caFile. A tls.Config has no hook for a
 // client's CAs, and VerifyConnection is not told the IP address that a certificate has to name.
 var caFiles sync.Map
 
 // FollowCAs makes a command trust the CAs in a file. Each new connection reads the file again, so a
 // long-running command outlives a change of CA. While the file is unusable, its first contents count.
 func FollowCAs(cfg *tls.Config, file string) (err error) {
-	cfg.RootCAs, err = readCAs(file)
-	if err == nil && isRegular(file) { // a pipe can be read only once
-		caFiles.Store(cfg.RootCAs, file)
-	}
+	cfg.RootCAs, err = caFile{file, x509.NewCertPool()}.follow()
 	return err
 }
 
-func readCAs(file string) (*x509.CertPool, error) {
-	text, err := os.ReadFile(file)
+// FollowExtraCAs is like FollowCAs, but returns a pool that has the system's CAs too.
+func FollowExtraCAs(file string) (*x509.CertPool, error) {
+	system, _ := x509.SystemCertPool() // nil after an error
+	return caFile{file, cmp.Or(system, x509.NewCertPool())}.follow()
+}
+
+type caFile struct {
+	name   string
+	others *x509.CertPool // trusted in addition to the file's CAs
+}
+
+func (f caFile) follow() (*x509.CertPool, error) {
+	pool, err := f.read()
+	if err == nil && isRegular(f.name) { // a pipe can be read only once
+		caFiles.Store(pool, f)
+	}
+	return pool, err
+}
+
+func (f caFile) read() (*x509.CertPool, error) {
+	text, err := os.ReadFile(f.name)
 	if err != nil {
 		return nil, err
 	}
-	pool := x509.NewCertPool()
+	pool := f.others.Clone()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s has no certificate in PEM form", file)
+		return nil, fmt.Errorf("%s has no certificate in PEM form", f.name)
 	}
 	return pool, nil
 }
@@ -44,7 +60,7 @@ func readCAs(file string) (*x509.CertPool, error) {
 func CurrentTLS(cfg *tls.Config) *tls.Config {
 	cfg = cmp.Or(cfg.Clone(), &tls.Config{})
 	if file, followed := caFiles.Load(cfg.RootCAs); followed {
-		pool, _ := readCAs(file.(string)) // nil after an error
+		pool, _ := file.(caFile).read() // nil after an error
 		cfg.RootCAs = cmp.Or(pool, cfg.RootCAs)
 	}
 	return cfg

@@ -17,6 +17,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"pando/internal/endpoint"
 )
 
 // Spelling has the names of one client's variables.
@@ -47,7 +49,9 @@ func (s Spelling) Fallback(c Command, warn func(string)) (f Fallback) {
 		return f
 	}
 	var err error
-	f.Roots, err = systemRootsWith(os.Getenv(s.ca))
+	if file := os.Getenv(s.ca); file != "" {
+		f.Roots, err = endpoint.FollowExtraCAs(file)
+	}
 	if err != nil {
 		warn(fmt.Sprintf("%s is ignored: %v", s.ca, err))
 	}
@@ -63,26 +67,7 @@ func (s Spelling) Fallback(c Command, warn func(string)) (f Fallback) {
 	return f
 }
 
-func isPlain(endpoint string) bool {
-	scheme, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(endpoint)), "://")
+func isPlain(url string) bool {
+	scheme, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(url)), "://")
 	return scheme != "https" && scheme != "unixs"
-}
-
-// systemRootsWith returns nil if there is no file to add.
-func systemRootsWith(file string) (*x509.CertPool, error) {
-	if file == "" {
-		return nil, nil
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s has no certificate in PEM form", file)
-	}
-	return roots, nil
 }

@@ -7,7 +7,10 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"pando/internal/cli/tlsvars"
+	"pando/internal/endpoint"
 	"pando/test/harness/certs"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 	"pando/test/harness/shell"
 )
@@ -32,6 +35,20 @@ func TestSessions(t *testing.T) {
 		set("PLAIN", plain)
 		set("GATEWAY", startGateway(t, pair))
 	})
+}
+
+func TestChangedCAIsReadAgain(t *testing.T) {
+	old, next := certs.NewAuthority(t, "old"), certs.NewAuthority(t, "next")
+	url := startGateway(t, next.Sign(t, certs.Leaf{Name: "server"}))
+	t.Setenv("ETCDCTL_CACERT", old.File)
+	fallback := tlsvars.V3.Fallback(tlsvars.Command{Endpoints: []string{url}}, func(text string) { t.Error(text) })
+	client := endpoint.NewClient(endpoint.Options{TLS: &tls.Config{RootCAs: fallback.Roots}})
+	if _, _, err := server.Fetch(client, "GET", url, ""); err == nil {
+		t.Error("the next CA is trusted too early")
+	}
+	certs.Copy(t, old.File, next.File)
+	_, _, err := server.Fetch(client, "GET", url, "")
+	must.Succeed(t, err)
 }
 
 // startGateway accepts clients with and without a certificate. The value of each key is the user.
