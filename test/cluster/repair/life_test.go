@@ -44,6 +44,11 @@ func (l *life) beginWithInit() {
 	members := managed.Start(l.t, 3, append([]string{"--cert-lifetime=30s"}, lifeFlags...)...)
 	l.issue = func(lifetime time.Duration) []string {
 		l.elder.Pando(l.t, "cert", "app", "--out", l.files, "--allow-read", "/watched", "--ttl", lifetime.String())
+		// The notice goes by the lifetime of the user's newest certificate. A long one that is never
+		// installed makes a short one overdue at once, instead of only for its last fraction of a second.
+		if lifetime < longLife {
+			l.elder.Pando(l.t, "cert", "app", "--out", l.t.TempDir(), "--ttl", longLife.String())
+		}
 		return []string{"client"}
 	}
 	l.connect(members, members[0].Root(l.t))
