@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -95,13 +96,23 @@ func (p *prober) staysQuiet(ctx context.Context, w *Watcher) bool {
 	}
 	limited, cancel := context.WithTimeout(ctx, bookmarkEvery)
 	defer cancel()
-	_, err := p.client.key(limited, w.request(0))
+	event, err := p.client.key(limited, w.request(0))
+	if err == nil && event.Node != nil && w.hides(event.Node.Key) {
+		w.next = event.Node.ModifiedIndex + 1
+		return true
+	}
 	cleared, _ := errors.AsType[*Error](err)
 	if IsCode(err, CodeCleared) && cleared.Index > w.next+recentEvents {
 		w.next = cleared.Index - recentEvents
 		return true
 	}
 	return limited.Err() != nil && ctx.Err() == nil
+}
+
+// hides reports whether a waiting poll ignores the events of a key. etcd's history still has those events.
+func (w *Watcher) hides(key string) bool {
+	below, ok := strings.CutPrefix(keyPath(key), strings.TrimSuffix(w.path, "/"))
+	return ok && strings.Contains(below, "/_")
 }
 
 // memberResponds takes a response with any status for a sign of life.

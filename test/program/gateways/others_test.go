@@ -81,7 +81,7 @@ func TestQuietWatchKeepsItsPlace(t *testing.T) {
 		s := server.Start(t, server.Options{Binary: program, Args: []string{"--enable-v2"}})
 		apis := bothAPIs(t, s, "")
 		for _, space := range apis {
-			watch := launch(t, fmt.Sprintf("--no-sync --timeout 15s --v3=%t -C %s watch /quiet", space.Flat(), s.Endpoint))
+			watch := launch(t, fmt.Sprintf("--no-sync --timeout 15s --v3=%t -C %s watch -r /quiet", space.Flat(), s.Endpoint))
 			spaces, watches = append(spaces, space), append(watches, watch)
 		}
 		server.AwaitWatchers(t, s.Endpoint, 1)
@@ -90,6 +90,7 @@ func TestQuietWatchKeepsItsPlace(t *testing.T) {
 			return server.Metric(t, s.Endpoint, "etcd_debugging_mvcc_watcher_total") > 0
 		})
 		overrunHistory(t, apis["v2"].(*keyspace.V2).Client)
+		server.Put(t, s.Endpoint, "/quiet/_hidden", "1")
 		must.Return(t)(apis["v3"].Set(t.Context(), "/busy", "2", client.SetOptions{}))
 		last, err := apis["v3"].Set(t.Context(), "/busy", "3", client.SetOptions{})
 		must.Succeed(t, err)
@@ -100,7 +101,7 @@ func TestQuietWatchKeepsItsPlace(t *testing.T) {
 	}
 	timing.Hold(65 * time.Second)
 	for i, space := range spaces {
-		must.Return(t)(space.Set(t.Context(), "/quiet", "news", client.SetOptions{}))
+		must.Return(t)(space.Set(t.Context(), "/quiet/k", "news", client.SetOptions{}))
 		watches[i].Exits(t, 0, "news")
 	}
 }
