@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 	"pando/store"
 )
 

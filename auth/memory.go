@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // Memory remembers one verified password, so that bcrypt runs once for it. The zero Memory is empty.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/time/rate"
 
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 	"pando/store"
 )
 

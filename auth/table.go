@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 	"pando/store"
 )
 

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/internal/host/scratch"
+	"pando/internal/peers/verdict"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"

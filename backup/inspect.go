@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/scratch"
 	"pando/internal/v3db"
 	"pando/raft/wal"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/scratch"
 	"pando/internal/v3db"
 	"pando/store"

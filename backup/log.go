@@ -12,7 +12,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/member/machine"
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/internal/v3db"
 	"pando/raft/recovery"
 	"pando/raft/wal"

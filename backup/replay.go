@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/memory"
 	"pando/internal/member/machine"
 	"pando/internal/v3db"

@@ -11,7 +11,7 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/durable"
 	"pando/internal/host/memory"
 	"pando/internal/v3db"

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"pando/config"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/store"
 )
 

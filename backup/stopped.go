@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/internal/guard/access"
-	"pando/internal/host/datadir"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/snapshot"

@@ -12,7 +12,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // client makes requests one after the other. It belongs to the goroutine of its loop.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cli/output"
-	"pando/internal/host/duration"
+	"pando/internal/duration"
 )
 
 const usage = `Usage: pando bench WORKLOAD [flags]

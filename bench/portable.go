@@ -6,7 +6,7 @@ import (
 	"context"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // timer sleeps with Go's timers. At a fixed rate, their delay counts as part of each latency.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // watchEach writes the key of a watcher that waits; the watcher records.

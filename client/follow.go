@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // FollowOptions say what is followed, and for how long.

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // A silent watch tests its member after probeAfter times Config.Timeout.

@@ -10,7 +10,7 @@ import (
 	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
 
-	"pando/internal/host/decoding"
+	"pando/internal/endpoint/decoding"
 )
 
 const membersPath = "/v2/members"

@@ -15,8 +15,8 @@ import (
 
 	"pando/auth"
 	"pando/fsys"
+	"pando/internal/certs/ca"
 	"pando/internal/cli/output"
-	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
 )
 

@@ -17,12 +17,12 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/certs/ca"
 	"pando/internal/cli/localmember"
 	"pando/internal/cli/output"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/endpoint/doubt"
+	"pando/internal/peers/peer"
 )
 
 // onMember is what env, token and cert have in common: flags, and the member that they name.

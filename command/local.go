@@ -27,8 +27,8 @@ import (
 	"pando/config"
 	"pando/internal/cli/output"
 	"pando/internal/endpoint"
-	"pando/internal/host/system"
-	"pando/internal/host/wait"
+	"pando/internal/system"
+	"pando/internal/wait"
 )
 
 // localUsage is what `pando local --help` says.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/host/datadir"
-	"pando/internal/host/duration"
+	"pando/internal/datadir"
+	"pando/internal/duration"
 )
 
 // DefaultBackupDir is where a self-managed member keeps its backups, below the data directory.

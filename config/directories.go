@@ -3,7 +3,7 @@ package config
 import (
 	"path/filepath"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 )
 
 // directories says where the data is, with full paths: whoever reads about them in a message finds them from anywhere.

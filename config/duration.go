@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"pando/internal/host/duration"
+	"pando/internal/duration"
 )
 
 // milliseconds is the flag.Value of every time: a plain number of milliseconds, as etcd 2 has it,

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/host/datadir"
-	"pando/internal/host/duration"
+	"pando/internal/datadir"
+	"pando/internal/duration"
 )
 
 // CertificateDir is the directory, below the data directory, in which a self-managed member keeps

@@ -15,8 +15,8 @@ import (
 
 	v2 "pando/client"
 	"pando/config"
-	"pando/internal/host/logmark"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/wait"
 )
 
 const (

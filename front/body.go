@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 )
 
 // bodyTurn is how long a connection keeps its place in Server.longBodies while it waits for its client.

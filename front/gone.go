@@ -1,6 +1,6 @@
 package front
 
-import "pando/internal/ports/ability"
+import "pando/internal/conn/ability"
 
 // ClientLeft reports whether the client has closed its side of the connection. Only a handler that
 // may wait calls it.

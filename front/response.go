@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"pando/internal/host/pace"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
+	"pando/internal/conn/pace"
 	"pando/socket"
 )
 

@@ -15,10 +15,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/conn/ability"
+	"pando/internal/conn/inbox"
 	"pando/internal/host/memory"
-	"pando/internal/host/wait"
-	"pando/internal/ports/ability"
-	"pando/internal/ports/inbox"
+	"pando/internal/wait"
 	"pando/socket"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 )
 
 // Each of these responses always has more to do, and there are more of them than workers. None may keep

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 )
 
 // Advise adds to err what the operator can do, if it is that the system does not let this process

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 )
 
 // system are directories that every program of a machine uses, empty or not, and homes.

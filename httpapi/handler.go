@@ -10,8 +10,8 @@ import (
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/internal/conn/ability"
 	"pando/internal/guard/budget"
-	"pando/internal/ports/ability"
 )
 
 // handler serves the client port.

@@ -12,7 +12,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 	"pando/store"
 	"pando/test/harness/apitest"
 )

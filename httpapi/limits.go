@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/pace"
+	"pando/internal/conn/pace"
 )
 
 // bodyBudget bounds the memory of all bodies that are longer than a chunk.

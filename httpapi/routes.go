@@ -9,7 +9,7 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/wire"
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 )
 
 // routes is the table of the client port's routes. Each path also needs a row in

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/procfs"
 	"go.uber.org/zap"
 
-	"pando/internal/host/system"
+	"pando/internal/system"
 )
 
 // Limits are what this process may use of the machine.

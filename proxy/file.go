@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/durable"
 	"pando/urls"
 )

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"pando/internal/ports/framing"
+	"pando/internal/guard/framing"
 )
 
 // ServeHTTP answers what is about the proxy itself and passes on everything else.

@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"pando/internal/host/pace"
-	"pando/internal/ports/framing"
+	"pando/internal/conn/pace"
+	"pando/internal/guard/framing"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/cluster/voters"
 	"pando/internal/host/memory"
+	"pando/internal/peers/voters"
 	"pando/raft/recovery"
 	"pando/raft/wal"
 )

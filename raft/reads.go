@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // maxWaitingReads bounds the reads that wait for an index, a count.

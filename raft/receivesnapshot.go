@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

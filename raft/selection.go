@@ -7,7 +7,7 @@ import (
 	etcdraft "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
-	"pando/internal/cluster/voters"
+	"pando/internal/peers/voters"
 )
 
 // With Config.Voting the leader chooses who votes. It tells package voters what it sees, and

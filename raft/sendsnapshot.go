@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 	"go.uber.org/zap"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/snapshot"
 )
 

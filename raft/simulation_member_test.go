@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/fsys/fsystest"
-	"pando/internal/cluster/voters"
+	"pando/internal/peers/voters"
 )
 
 // simMember is one machine of a simulation: its disk, and the process on it while that runs.

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"pando/internal/cluster/voters"
+	"pando/internal/peers/voters"
 )
 
 // simPlan is what the world of a seed is like.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pando/fsys/fsystest"
-	"pando/internal/cluster/admission"
+	"pando/internal/peers/admission"
 )
 
 // Faults that strike while a member still recovers from an earlier fault.

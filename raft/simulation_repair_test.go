@@ -18,8 +18,8 @@ import (
 	"pando/fsys"
 	"pando/fsys/fsystest"
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/cluster/peer"
 	"pando/internal/host/durable"
+	"pando/internal/peers/peer"
 	"pando/raft/wal"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"pando/internal/cluster/voters"
+	"pando/internal/peers/voters"
 	"pando/test/harness/need"
 )
 

@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 	"pando/raft/wal"
 )
 

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host/room"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/snapshot"
 )
 

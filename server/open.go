@@ -9,13 +9,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/sites"
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/cluster/start/founding"
-	"pando/internal/host/datadir"
-	"pando/internal/host/wait"
+	"pando/internal/datadir"
+	"pando/internal/member/founding"
 	"pando/internal/member/housekeeping"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 )
 

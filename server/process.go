@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/cluster/peer"
 	"pando/internal/host"
+	"pando/internal/peers/peer"
 	"pando/internal/ports"
 )
 

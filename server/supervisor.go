@@ -14,10 +14,10 @@ import (
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/datadir"
 	"pando/internal/host"
-	"pando/internal/host/datadir"
-	"pando/internal/host/wait"
 	"pando/internal/ports"
+	"pando/internal/wait"
 )
 
 // supervisor is the Process that Start returns. It runs one stage at a time: a proxy, a member, or the

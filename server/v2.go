@@ -5,13 +5,13 @@ import (
 	"net/http"
 
 	"pando/httpapi"
+	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
 	"pando/internal/host"
 	"pando/internal/member"
 	"pando/internal/member/leaderless"
-	"pando/internal/member/txn"
 	"pando/internal/ports"
-	"pando/internal/ports/ability"
+	"pando/internal/txn"
 	"pando/metrics"
 	"pando/ui"
 )

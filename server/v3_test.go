@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 	"pando/test/harness/server"
 	"pando/v3"
 )

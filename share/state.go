@@ -4,7 +4,7 @@ import (
 	"path"
 	"slices"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/store"
 )
 

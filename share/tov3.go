@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pando/eventhistory"
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/store"
 )
 

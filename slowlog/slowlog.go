@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
-	"pando/internal/host/seldom"
+	"pando/internal/logs/logmark"
+	"pando/internal/logs/seldom"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
+	"pando/internal/logs/logmark"
 )
 
 // maxError bounds an error in the log: it may quote the other side's certificate.

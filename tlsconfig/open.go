@@ -7,8 +7,8 @@ import (
 	"net"
 	"sync"
 
-	"pando/internal/host/wait"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
+	"pando/internal/wait"
 )
 
 // connections are the open connections of a port on which a certificate can stop being enough.

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/seldom"
+	"pando/internal/logs/seldom"
 )
 
 // Options are the certificate flags of one port.

@@ -18,7 +18,7 @@ import (
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
-	"pando/internal/ports/refusals"
+	"pando/internal/member/refusals"
 )
 
 const forwardedFor = "x-forwarded-for"

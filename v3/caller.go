@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"pando/internal/ports/refusals"
+	"pando/internal/member/refusals"
 	"pando/internal/v3db"
 )
 

@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 )
 
 // A checkpoint is a log entry that says how much time a lease has left. The next leader goes on from

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 	"pando/urls"
 )
 

@@ -10,9 +10,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.uber.org/zap"
 
-	"pando/internal/host/wait"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 )
 
 // Compact forgets old revisions. A physical compaction is answered when their space is free.

@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
-	"pando/internal/host/seldom"
+	"pando/internal/logs/logmark"
+	"pando/internal/logs/seldom"
 	"pando/internal/v3db"
 )
 

@@ -24,8 +24,8 @@ import (
 
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
+	"pando/internal/guard/framing"
 	"pando/internal/guard/rpcmeter"
-	"pando/internal/ports/framing"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
-	"pando/internal/host/seldom"
+	"pando/internal/logs/logmark"
+	"pando/internal/logs/seldom"
 )
 
 // lapsesPerMinute bounds the lines, and lapseKeys the keys that a line names.

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	v2auth "pando/auth"
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/traffic"
 	"pando/internal/v3db"

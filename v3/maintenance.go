@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/internal/v3db"
 )
 

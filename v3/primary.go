@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.uber.org/zap"
 
-	"pando/internal/host/wait"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 )
 
 // primary counts the time of leases while this member leads. Renewals are not in the log: the other

@@ -16,8 +16,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/host/wait"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 	"pando/test/harness/seeds"
 )
 

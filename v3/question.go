@@ -12,7 +12,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/lease"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // leaseQuestion is what a member asks the leader: about one lease, or to renew a batch. Pando 1.0.0

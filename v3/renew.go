@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

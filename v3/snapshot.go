@@ -9,11 +9,11 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"pando/internal/conn/pace"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/guard/turns"
-	"pando/internal/host/pace"
 )
 
 // quorumPatience is how long a snapshot waits to learn whether this member is up to date.

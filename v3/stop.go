@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // Drain sends clients to other members. It ends the calls that could wait for ever, and waits for

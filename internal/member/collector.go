@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // startPause is the longest time for which the collector stays off after the data directory is open.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/internal/member/housekeeping"
 	"pando/store"
 	"pando/test/harness/inprocess"

@@ -5,8 +5,8 @@ import (
 	"context"
 
 	"pando/config"
-	"pando/internal/cluster/voters"
 	"pando/internal/member/outcome"
+	"pando/internal/peers/voters"
 )
 
 // ClusterID is the cluster's ID.

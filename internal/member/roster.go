@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/internal/cluster/compat"
-	"pando/internal/ports/ability"
+	"pando/internal/compat"
+	"pando/internal/conn/ability"
 	"pando/raft"
 	"pando/store"
 )

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"pando/internal/host/wait"
 	"pando/internal/member/outcome"
+	"pando/internal/wait"
 )
 
 // A member that cannot serve a request, and knows that another member leads, refuses at once and

@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/internal/history/traffic"
 	"pando/internal/member/outcome"
 	"pando/internal/v3db"

@@ -8,7 +8,7 @@ import (
 	"pando/internal/guard/access"
 	"pando/internal/history/traffic"
 	"pando/internal/member/outcome"
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/share"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"testing"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/member/outcome"
 	"pando/internal/member/v3gate"
+	"pando/internal/peers/peer"
 	"pando/store"
 	"pando/test/harness/inprocess"
 )

@@ -7,13 +7,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/datadir"
 	"pando/internal/guard/access"
-	"pando/internal/guard/quota"
 	"pando/internal/history/traffic"
-	"pando/internal/host/datadir"
-	"pando/internal/host/wait"
 	"pando/internal/member/machine"
 	"pando/internal/member/outcome"
+	"pando/internal/quota"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/share"
 	"pando/store"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/guard/expiry"
-	"pando/internal/host/wait"
+	"pando/internal/certs/expiry"
+	"pando/internal/wait"
 	"pando/metrics"
 )
 

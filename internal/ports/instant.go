@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // instantReads tells package front which GETs are likely to be answered at once.

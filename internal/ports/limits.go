@@ -5,7 +5,7 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
-	"pando/internal/cluster/voters"
+	"pando/internal/peers/voters"
 )
 
 // These bound the connections of two ports, out of the descriptors that are kept for files and peers.

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/tlsconfig"
 	"pando/urls"
 )

@@ -14,7 +14,7 @@ import (
 	"pando/config"
 	"pando/front"
 	"pando/httpapi"
-	"pando/internal/guard/expiry"
+	"pando/internal/certs/expiry"
 	"pando/internal/host"
 	"pando/raft/transport"
 	"pando/tlsconfig"

@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 )
 
 // crowdedFor is how long a port counts as crowded after it has refused a connection.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"pando/httpapi"
-	"pando/internal/ports/inbox"
-	"pando/internal/ports/sniff"
+	"pando/internal/conn/inbox"
+	"pando/internal/conn/sniff"
 	"pando/socket"
 )
 

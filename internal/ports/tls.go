@@ -13,11 +13,11 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/datadir"
 	"pando/internal/guard/access"
 	"pando/internal/host"
-	"pando/internal/host/datadir"
 	"pando/metrics"
 	"pando/tlsconfig"
 )

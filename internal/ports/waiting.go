@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"pando/httpapi"
-	"pando/internal/ports/failover"
+	"pando/internal/conn/failover"
 	v3 "pando/v3"
 )
 

@@ -6,8 +6,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/host/wait"
+	"pando/internal/compat"
+	"pando/internal/wait"
 	"pando/share"
 )
 

@@ -25,8 +25,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/guard/quota"
 	"pando/internal/host/room"
+	"pando/internal/quota"
 	"pando/internal/v3db/dbfile"
 	"pando/internal/v3db/keycount"
 	"pando/share"

@@ -12,10 +12,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/room"
-	"pando/internal/host/wait"
 	"pando/internal/v3db/dbfile"
+	"pando/internal/wait"
 )
 
 // Defragmenter gives the free pages of a database back to the disk.

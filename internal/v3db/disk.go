@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/host/logmark"
 	"pando/internal/host/room"
+	"pando/internal/logs/logmark"
 )
 
 // A disk that fills up stops the database in steps:

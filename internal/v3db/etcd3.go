@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 )
 
 // Beside etcd 3.4 or 3.5, nothing is proposed that those would carry out differently. Where they

@@ -15,8 +15,8 @@ import (
 
 	"pando/fsys"
 	"pando/internal/host/durable"
-	"pando/internal/host/wait"
 	"pando/internal/v3db/dbfile"
+	"pando/internal/wait"
 )
 
 // liveFile is the bbolt file that is in use. A snapshot from the leader replaces it.

@@ -14,8 +14,8 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
-	"pando/internal/host/datadir"
-	"pando/internal/v3db/boltpage"
+	"pando/internal/boltfile/boltpage"
+	"pando/internal/datadir"
 	"pando/internal/v3db/dbfile"
 	"pando/snapshot"
 )

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/host/wait"
 	"pando/internal/v3db/dbfile"
+	"pando/internal/wait"
 )
 
 // Pages returns an image of the file as it is now. It has to be closed before the Database is. A

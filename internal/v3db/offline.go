@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/v3db/seal"
+	"pando/internal/boltfile/seal"
 )
 
 // Summary describes a database that no server has open.

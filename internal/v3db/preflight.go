@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/guard/quota"
+	"pando/internal/compat"
+	"pando/internal/quota"
 )
 
 // Member is the member that a database belongs to.

@@ -14,9 +14,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"golang.org/x/sys/unix"
 
-	"pando/internal/host/datadir"
-	"pando/internal/host/wait"
+	"pando/internal/datadir"
 	"pando/internal/v3db/dbfile"
+	"pando/internal/wait"
 )
 
 // knownDamage is what a start, a scrub or an image has found in the file that is in use.

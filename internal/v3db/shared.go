@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/share"
 	"pando/store"
 )

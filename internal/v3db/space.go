@@ -10,9 +10,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
 	"pando/internal/host/memory"
 	"pando/internal/host/room"
+	"pando/internal/logs/logmark"
 )
 
 // Space decides which proposals have room, in the quota and on the disk. Any goroutine may use it.

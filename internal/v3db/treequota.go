@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/internal/guard/quota"
+	"pando/internal/quota"
 	"pando/share"
 	"pando/store"
 )

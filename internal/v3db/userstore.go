@@ -19,7 +19,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/metadata"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/store"
 )
 

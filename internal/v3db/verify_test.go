@@ -19,8 +19,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/host/datadir"
-	"pando/internal/v3db/livecopy"
+	"pando/internal/boltfile/livecopy"
+	"pando/internal/datadir"
 	"pando/share"
 	"pando/store"
 	"pando/test/harness/seeds"

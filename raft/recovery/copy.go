@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/durable"
 	"pando/raft/wal"
 	"pando/snapshot"

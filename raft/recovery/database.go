@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/snapshot"
 )
 

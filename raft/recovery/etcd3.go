@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
-	"pando/internal/v3db/boltpage"
-	"pando/internal/v3db/livecopy"
+	"pando/internal/boltfile/boltpage"
+	"pando/internal/boltfile/livecopy"
+	"pando/internal/datadir"
 	"pando/snapshot"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 )
 
 // lockoutName is a directory beside the snapshots. Every etcd 3 tests whether it can write there by

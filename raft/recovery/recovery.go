@@ -41,7 +41,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

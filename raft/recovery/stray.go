@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

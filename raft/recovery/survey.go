@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

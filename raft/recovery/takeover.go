@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/durable"
 	"pando/raft/wal"
 )

@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
 
-	"pando/internal/cluster/admission"
+	"pando/internal/peers/admission"
 )
 
 // Gatekeeper is a Handler that knows more about whom to admit than the list of members. Without one,

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
 	"pando/internal/host"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/socket"
 )
 

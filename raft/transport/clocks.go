@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

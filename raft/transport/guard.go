@@ -10,10 +10,10 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/admission"
-	"pando/internal/host/logmark"
-	"pando/internal/host/seldom"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/logs/seldom"
+	"pando/internal/peers/admission"
+	"pando/internal/wait"
 )
 
 // refusal is the answer to a request that is not carried out.

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 var errBusy = &refusal{status: http.StatusServiceUnavailable, body: "another snapshot is being received"}

@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/socket"
 )
 

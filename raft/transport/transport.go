@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/host/seldom"
+	"pando/internal/logs/seldom"
 )
 
 var errStopped = errors.New("transport: stopped")

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/room"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 )
 
 // checkName returns nil if a name leads to an open file, fs.ErrNotExist if it leads nowhere, and

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 )
 
 func TestRemovedLogWaitsAndIsPutBack(t *testing.T) {

@@ -20,7 +20,7 @@ var mayImport = map[string][]string{
 	"store":        {"eventhistory", "jsonstring", "tree", "ttl"},
 	"client": {
 		"internal/endpoint", "internal/endpoint/doubt", "internal/endpoint/identity", "internal/endpoint/verdict",
-		"internal/host/decoding", "internal/host/wait", "urls",
+		"internal/endpoint/decoding", "internal/wait", "urls",
 	},
 }
 
@@ -60,7 +60,7 @@ func TestEngineAlias(t *testing.T) {
 }
 
 // deterministic are the packages that have to do the same on every member: time reaches them inside commands.
-var deterministic = []string{"tree", "ttl", "store", "internal/cluster/voters"}
+var deterministic = []string{"tree", "ttl", "store", "internal/peers/voters"}
 
 // TestStateMachineIsDeterministic: no clock, no goroutine, no chance, no I/O in the state machine.
 func TestStateMachineIsDeterministic(t *testing.T) {

@@ -42,7 +42,7 @@ func TestNoImportRunsUp(t *testing.T) {
 // TestLevelsHaveOneHome: what the members' versions allow is asked by name, in package compat.
 func TestLevelsHaveOneHome(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test || s.dir == "internal/cluster/compat" || strings.HasPrefix(s.dir, "test/") {
+		if s.test || s.dir == "internal/compat" || strings.HasPrefix(s.dir, "test/") {
 			continue
 		}
 		for n := range ast.Preorder(s.ast) {

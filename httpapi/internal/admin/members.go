@@ -14,8 +14,8 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/ports/ability"
-	"pando/internal/ports/failover"
+	"pando/internal/conn/ability"
+	"pando/internal/conn/failover"
 	"pando/store"
 	"pando/urls"
 )

@@ -12,7 +12,7 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/internal/guard/access"
 	"pando/share"
 	"pando/store"

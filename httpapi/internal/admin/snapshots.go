@@ -12,8 +12,8 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
+	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
-	"pando/internal/ports/ability"
 )
 
 // Snapshots serves /v2/snapshot.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/host/wait"
-	"pando/internal/ports/ability"
-	"pando/internal/ports/failover"
+	"pando/internal/conn/ability"
+	"pando/internal/conn/failover"
+	"pando/internal/wait"
 )
 
 // SendsElsewhere reports whether a client that this member refuses should try another member.

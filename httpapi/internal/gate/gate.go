@@ -10,12 +10,12 @@ import (
 
 	"pando/auth"
 	"pando/httpapi/internal/wire"
+	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
-	"pando/internal/ports/ability"
-	"pando/internal/ports/refusals"
+	"pando/internal/member/refusals"
 	"pando/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"pando/auth"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 )
 
 // maxLastLogin bounds the Authorization header that a connection remembers, in bytes.

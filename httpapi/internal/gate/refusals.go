@@ -9,11 +9,11 @@ import (
 
 	"pando/auth"
 	"pando/httpapi/internal/wire"
-	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
-	"pando/internal/ports/refusals"
+	"pando/internal/member/refusals"
+	"pando/internal/peers/peer"
 	"pando/store"
 )
 

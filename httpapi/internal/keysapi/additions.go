@@ -13,7 +13,7 @@ import (
 	"pando/eventhistory"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/host/duration"
+	"pando/internal/duration"
 	"pando/store"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 	"pando/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/host/pace"
+	"pando/internal/conn/pace"
 	"pando/jsonstring"
 )
 

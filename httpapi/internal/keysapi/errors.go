@@ -10,7 +10,7 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/ports/refusals"
+	"pando/internal/member/refusals"
 	"pando/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"pando/eventhistory"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/history/past"
+	"pando/internal/backups/past"
 	"pando/internal/history/tracing"
 	"pando/internal/member/clock"
 	"pando/internal/member/outcome"

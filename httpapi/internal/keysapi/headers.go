@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 	"pando/store"
 )
 

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
 	"pando/internal/member/outcome"
-	"pando/internal/ports/ability"
 	"pando/store"
 )
 

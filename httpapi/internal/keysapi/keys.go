@@ -8,8 +8,8 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
-	"pando/internal/ports/ability"
 	"pando/store"
 )
 

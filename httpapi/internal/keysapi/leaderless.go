@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 )
 
 // errNoLeader refuses what only a member with a leader can answer. Proxies and clients know the text.

@@ -17,10 +17,10 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/internal/backups/past"
+	"pando/internal/duration"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
-	"pando/internal/history/past"
-	"pando/internal/host/duration"
 	"pando/store"
 )
 

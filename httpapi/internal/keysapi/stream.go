@@ -6,7 +6,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
-	"pando/internal/ports/ability"
+	"pando/internal/conn/ability"
 )
 
 // eventMessage is an event as one watch gets it.

@@ -12,7 +12,7 @@ import (
 	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
 	"pando/internal/history/traffic"
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/store"
 )
 

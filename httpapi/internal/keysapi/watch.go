@@ -8,11 +8,11 @@ import (
 	"pando/eventhistory"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/internal/conn/ability"
 	"pando/internal/guard/budget"
+	"pando/internal/guard/framing"
 	"pando/internal/history/traffic"
-	"pando/internal/host/wait"
-	"pando/internal/ports/ability"
-	"pando/internal/ports/framing"
+	"pando/internal/wait"
 	"pando/store"
 )
 

@@ -7,9 +7,9 @@ import (
 	"pando/eventhistory"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
 	"pando/internal/history/traffic"
-	"pando/internal/ports/ability"
 	"pando/store"
 )
 

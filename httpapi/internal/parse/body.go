@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
+	"pando/internal/conn/ability"
+	"pando/internal/conn/pace"
 	"pando/internal/guard/budget"
-	"pando/internal/host/pace"
-	"pando/internal/ports/ability"
 	"pando/store"
 )
 

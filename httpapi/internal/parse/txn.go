@@ -20,7 +20,7 @@ import (
 	jsoniter "github.com/json-iterator/go"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/store"
 )
 

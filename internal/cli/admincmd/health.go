@@ -15,7 +15,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // healthInterval is how often --forever looks.

@@ -21,8 +21,8 @@ import (
 	"pando/internal/cli/migrate"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3conn"
-	"pando/internal/cluster/compat/takeover"
-	"pando/internal/host/datadir"
+	"pando/internal/cluster/takeover"
+	"pando/internal/datadir"
 )
 
 // migrateTimeout bounds the questions to a cluster, some of whose members may be silent.

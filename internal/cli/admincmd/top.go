@@ -16,7 +16,7 @@ import (
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

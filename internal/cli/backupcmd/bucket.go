@@ -9,12 +9,12 @@ import (
 	"time"
 
 	backups "pando/backup"
+	"pando/internal/backups/offsite"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/output"
 	"pando/internal/cli/undo"
-	"pando/internal/history/offsite"
 	"pando/internal/host/scratch"
 )
 

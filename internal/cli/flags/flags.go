@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"pando/internal/cli/undo"
-	durations "pando/internal/host/duration"
+	durations "pando/internal/duration"
 )
 
 // Set holds the flags of one command, with a second name for some of them.

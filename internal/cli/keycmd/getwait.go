@@ -11,7 +11,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3conn"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // ErrStillMissing is part of the error of a `get --wait` that ends before its key exists.

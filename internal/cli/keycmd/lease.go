@@ -16,7 +16,7 @@ import (
 	"pando/internal/cli/job"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // unlock only warns of a failure, because a caller that saw an error might repeat a finished job.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/host/decoding"
-	"pando/internal/host/wait"
+	"pando/internal/endpoint/decoding"
+	"pando/internal/wait"
 )
 
 // V2 is the keys of the v2 API.

@@ -14,7 +14,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/v3conn"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

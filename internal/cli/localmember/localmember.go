@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/netaddr"
 	"pando/urls"

@@ -16,7 +16,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/v3conn"
-	"pando/internal/cluster/compat/etcd3"
+	"pando/internal/cluster/etcd3"
 	"pando/internal/endpoint"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap/zapcore"
 
-	"pando/internal/cluster/compat/etcd3"
+	"pando/internal/cluster/etcd3"
 )
 
 // The next steps.

@@ -13,7 +13,7 @@ import (
 	"pando/config"
 	"pando/internal/cli/console"
 	"pando/internal/cli/flags"
-	durations "pando/internal/host/duration"
+	durations "pando/internal/duration"
 )
 
 // globals are the values of the global flags that only this package reads.

@@ -17,10 +17,10 @@ import (
 	"pando/client"
 	"pando/config"
 	"pando/internal/cli/v3conn"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/status/overview"
 	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
+	"pando/internal/peers/peer"
 )
 
 // extraTime is added to the client's timeout, because a server waits for the other members.

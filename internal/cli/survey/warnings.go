@@ -11,11 +11,11 @@ import (
 	"slices"
 
 	"pando/client"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/status/overview"
 	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
 	"pando/internal/history/audit"
+	"pando/internal/peers/peer"
 )
 
 // These errors complete a sentence that begins with a member's name.

@@ -13,7 +13,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

@@ -13,6 +13,7 @@ import (
 
 	backups "pando/backup"
 	"pando/client"
+	"pando/internal/backups/offsite"
 	"pando/internal/cli/backupcmd"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
@@ -20,7 +21,6 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/undo"
-	"pando/internal/history/offsite"
 )
 
 // undoing is one call of `undo`.

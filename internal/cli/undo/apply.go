@@ -12,7 +12,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // ErrChanged says that a key has changed since the plan was made.

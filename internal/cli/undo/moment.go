@@ -11,7 +11,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
-	"pando/internal/host/duration"
+	"pando/internal/duration"
 )
 
 // Moment is an index, a time, or a while ago. For the v3 API an index is a revision.

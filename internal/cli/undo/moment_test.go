@@ -6,7 +6,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	"pando/internal/host/duration"
+	"pando/internal/duration"
 )
 
 func TestParseMoment(t *testing.T) {

@@ -26,7 +26,7 @@ import (
 	"pando/client"
 	"pando/internal/endpoint/doubt"
 	"pando/internal/endpoint/identity"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

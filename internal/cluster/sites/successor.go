@@ -8,8 +8,8 @@ import (
 
 	"go.etcd.io/raft/v3/tracker"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/member"
+	"pando/internal/peers/peer"
 	"pando/store"
 )
 

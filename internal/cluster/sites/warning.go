@@ -12,8 +12,8 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/cluster/voters"
 	"pando/internal/member"
+	"pando/internal/peers/voters"
 )
 
 // settleTimeouts is for how many election timeouts a danger has to last before the log names it.

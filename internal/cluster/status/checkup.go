@@ -8,7 +8,7 @@ import (
 	"pando/auth"
 	"pando/internal/cluster/status/overview"
 	"pando/internal/guard/access"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // question is the body of a request for a member's status. Earlier releases send none, and ignore it.

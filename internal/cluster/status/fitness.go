@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"pando/internal/cluster/compat"
 	"pando/internal/cluster/status/overview"
+	"pando/internal/compat"
 	"pando/internal/host/room"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/store"
 )
 

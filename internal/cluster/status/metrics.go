@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"pando/etcdversion"
+	"pando/internal/backups/offsite"
 	"pando/internal/cluster/sites"
-	"pando/internal/guard/quota"
-	"pando/internal/history/offsite"
+	"pando/internal/quota"
 	"pando/metrics"
 	"pando/peerstats"
 	"pando/store"

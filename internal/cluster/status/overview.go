@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"time"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/sites"
 	"pando/internal/cluster/status/overview"
+	"pando/internal/compat"
 	"pando/internal/guard/access"
+	"pando/internal/peers/peer"
 	"pando/raft"
 	"pando/store"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"pando/fsys"
+	"pando/internal/backups/past"
 	"pando/internal/history/audit"
-	"pando/internal/history/past"
 	"pando/internal/history/traffic"
 	"pando/test/harness/inprocess"
 )

@@ -8,8 +8,8 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/host/logmark"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/wait"
 	"pando/raft"
 )
 

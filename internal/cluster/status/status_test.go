@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cluster/compat"
 	"pando/internal/cluster/integrity/consistency"
-	"pando/internal/cluster/peer"
+	"pando/internal/compat"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/member/links"
 	"pando/internal/member/v3gate"
+	"pando/internal/peers/peer"
 	"pando/metrics"
 	"pando/test/harness/inprocess"
 )

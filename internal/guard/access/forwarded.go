@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 )
 
 // ExplainRefusal is told of an HTTP request that was refused. It logs the header that has kept the

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/auth"
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/internal/guard/turns"
 	"pando/store"
 )

@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/logmark"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/wait"
 )
 
 const (

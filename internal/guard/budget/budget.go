@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 )
 
 // Refusal says which limit is reached.

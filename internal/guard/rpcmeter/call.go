@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/guard/budget"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // Answers are built faster than they are sent. Many large ones at once would all be in memory

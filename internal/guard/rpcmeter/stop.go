@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/host/pace"
+	"pando/internal/conn/pace"
 )
 
 // WhyAborted is the reason that the log gives for the end of a stalled write.

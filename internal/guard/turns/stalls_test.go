@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pando/internal/host/pace"
+	"pando/internal/conn/pace"
 )
 
 func anybody() Client { return Client{} }

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/history/traffic"
-	"pando/internal/host/wait"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/store"
 )
 

@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/cluster/peer"
 	"pando/internal/history/traffic"
+	"pando/internal/peers/peer"
 	"pando/store"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/duration"
 	"pando/internal/history/recent"
 	"pando/internal/host"
-	"pando/internal/host/duration"
+	"pando/internal/peers/peer"
 )
 
 // Warnings are the recent warnings of a cluster's members, oldest first.

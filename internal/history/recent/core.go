@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/internal/host"
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/host/logmark"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/wait"
 )
 
 // The file has one of these lines, then a line of JSON for each entry, and then spaces.

@@ -18,7 +18,7 @@ import (
 
 	"pando/fsys"
 	"pando/fsys/fsystest"
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 	"pando/test/harness/must"
 )
 

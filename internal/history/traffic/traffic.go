@@ -18,7 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // The APIs, as an Identity names them.

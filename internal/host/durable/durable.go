@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 )
 
 // WriteFile replaces a file. It is durable when WriteFile returns nil. One goroutine at a time may

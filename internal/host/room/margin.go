@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pando/fsys"
-	"pando/internal/host/system"
+	"pando/internal/system"
 )
 
 const (

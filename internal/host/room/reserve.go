@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"pando/fsys"
-	"pando/internal/host/system"
+	"pando/internal/system"
 )
 
 // Reserve is room that its owner frees when a write finds the disk full. It is a file without a

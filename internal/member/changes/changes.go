@@ -19,12 +19,12 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/cluster/compat"
-	"pando/internal/cluster/peer"
+	"pando/internal/compat"
 	"pando/internal/host"
-	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/member/outcome"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
 )

@@ -8,13 +8,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/guard/access"
 	"pando/internal/guard/turns"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
-	"pando/internal/host/wait"
 	"pando/internal/member/outcome"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/member/outcome"
+	"pando/internal/peers/peer"
 	"pando/test/harness/inprocess"
 )
 

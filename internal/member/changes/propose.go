@@ -11,9 +11,9 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/cluster/voters"
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
 	"pando/internal/member/outcome"
+	"pando/internal/peers/voters"
 	"pando/raft"
 	"pando/store"
 )

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"net/http"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/member/outcome"
+	"pando/internal/peers/peer"
 	"pando/raft"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"pando/internal/host"
-	"pando/internal/host/wait"
 	"pando/internal/member/outcome"
+	"pando/internal/wait"
 )
 
 // Clock is the agreed time on one member. Any goroutine may call its methods. A nil Clock is the

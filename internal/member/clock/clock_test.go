@@ -10,8 +10,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/host"
+	"pando/internal/peers/peer"
 	"pando/raft"
 	"pando/store"
 )

@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/peer"
 	"pando/internal/host"
-	"pando/internal/host/wait"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
 )

@@ -13,12 +13,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/host/logmark"
-	"pando/internal/host/seldom"
-	"pando/internal/host/wait"
+	"pando/internal/compat"
+	"pando/internal/logs/logmark"
+	"pando/internal/logs/seldom"
 	"pando/internal/member"
 	"pando/internal/member/clock"
+	"pando/internal/wait"
 	"pando/store"
 )
 

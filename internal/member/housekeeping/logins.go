@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 )
 
 // DateLogins tells the v3 database when the member was last up to date, until ctx ends. A login that

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/internal/member"
 	"pando/store"
 )

@@ -8,8 +8,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/history/traffic"
-	"pando/internal/host/wait"
 	"pando/internal/member"
+	"pando/internal/wait"
 	"pando/store"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // Watch follows the leaders of a member.

@@ -20,12 +20,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/founding"
+	"pando/internal/compat"
 	"pando/internal/host"
-	"pando/internal/host/wait"
 	"pando/internal/member"
+	"pando/internal/member/founding"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/peerstats"
 	"pando/raft"
 	"pando/raft/transport"

@@ -10,9 +10,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/fsys"
-	"pando/internal/cluster/compat"
-	"pando/internal/cluster/peer"
-	"pando/internal/host/wait"
+	"pando/internal/compat"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"
 	"pando/snapshot"

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/cluster/peer"
-	"pando/internal/host/wait"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"
 )

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/cluster/start/address"
+	"pando/internal/compat"
+	"pando/internal/member/address"
 	"pando/store"
 )
 

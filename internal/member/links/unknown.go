@@ -3,7 +3,7 @@ package links
 import (
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 	"pando/raft"
 	"pando/raft/transport"
 	"pando/store"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"pando/fsys"
-	"pando/internal/cluster/start/founding"
+	"pando/internal/member/founding"
 	"pando/store"
 	"pando/test/harness/inprocess"
 )

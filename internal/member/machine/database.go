@@ -5,8 +5,8 @@ import (
 	"maps"
 	"sync"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/host/datadir"
+	"pando/internal/compat"
+	"pando/internal/datadir"
 	"pando/store"
 )
 

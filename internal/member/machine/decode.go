@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/share"
 	"pando/store"
 )

@@ -5,7 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/internal/v3db"
 	"pando/store"
 )

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/history/audit"
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/internal/v3db"
 	"pando/raft"
 	"pando/share"

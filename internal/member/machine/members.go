@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/raft"
 	"pando/store"
 )

@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/raft"
 	"pando/store"
 )

@@ -17,13 +17,13 @@ import (
 	"go.uber.org/zap"
 
 	"pando/auth"
-	"pando/internal/cluster/compat"
-	"pando/internal/cluster/peer"
+	"pando/internal/compat"
+	"pando/internal/datadir"
 	"pando/internal/guard/access"
-	"pando/internal/host/datadir"
-	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/member/outcome"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
 )

@@ -14,10 +14,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/cluster/peer"
-	"pando/internal/host/datadir"
+	"pando/internal/compat"
+	"pando/internal/datadir"
 	"pando/internal/member/outcome"
+	"pando/internal/peers/peer"
 	"pando/store"
 )
 

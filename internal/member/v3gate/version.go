@@ -2,7 +2,7 @@ package v3gate
 
 import (
 	"pando/etcdversion"
-	"pando/internal/cluster/compat"
+	"pando/internal/compat"
 	"pando/store"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"pando/internal/v3db/boltpage"
+	"pando/internal/boltfile/boltpage"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // ErrRetired ends a defragmentation at Retire.

@@ -20,7 +20,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 
-	"pando/internal/v3db/seal"
+	"pando/internal/boltfile/seal"
 	"pando/test/harness/seeds"
 )
 

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/fsys"
-	"pando/internal/v3db/seal"
+	"pando/internal/boltfile/seal"
 )
 
 // etcd's backend logs a failed commit as fatal, and relies on its logger to end the process. At

@@ -17,7 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
 
-	"pando/internal/cluster/compat/etcd3"
+	"pando/internal/cluster/etcd3"
 	"pando/test/harness/certs"
 	"pando/test/harness/cluster"
 )

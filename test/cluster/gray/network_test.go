@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/test/harness/cluster"
 )
 

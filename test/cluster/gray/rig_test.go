@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/test/harness/cluster"
 	"pando/test/harness/hosts"
 )

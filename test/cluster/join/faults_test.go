@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
 	"pando/test/harness/server"

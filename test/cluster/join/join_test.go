@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"

@@ -14,7 +14,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	rules "pando/internal/cluster/compat/etcd3"
+	rules "pando/internal/cluster/etcd3"
 )
 
 // firstMixedSeed is the first seed whose life begins as etcd and lets Pandos into the running cluster.

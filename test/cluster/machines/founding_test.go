@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/test/harness/keys"
 )
 

@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"strings"
 
-	"pando/internal/cluster/integrity/consistency/verdict"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
+	"pando/internal/peers/verdict"
 	"pando/test/harness/inprocess"
 )
 

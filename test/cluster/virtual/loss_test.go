@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/test/harness/inprocess"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/backup"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/test/harness/inprocess"
 )
 

@@ -22,10 +22,10 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"pando/config"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/server"
 	"pando/test/harness/cluster/history/clients"
 	"pando/test/harness/inprocess"

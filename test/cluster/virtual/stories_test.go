@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pando/fsys"
-	"pando/internal/cluster/start/founding"
+	"pando/internal/member/founding"
 	"pando/test/harness/inprocess"
 	"pando/test/harness/need"
 )

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"pando/internal/host/system"
+	"pando/internal/system"
 	"pando/test/conformance/ordered"
 	"pando/test/conformance/rawhttp"
 )

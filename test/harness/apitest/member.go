@@ -9,7 +9,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi"
-	"pando/internal/member/txn"
+	"pando/internal/txn"
 	"pando/store"
 )
 

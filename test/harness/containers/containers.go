@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pando/internal/host/system"
+	"pando/internal/system"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"

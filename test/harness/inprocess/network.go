@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 )
 
 // Network is one member's peer.Network, in memory.

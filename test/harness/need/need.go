@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/host/system"
+	"pando/internal/system"
 )
 
 // Mark stands before each reason in the output of a test.

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/host/system"
+	"pando/internal/system"
 	"pando/test/harness/certs"
 	"pando/test/harness/environ"
 )

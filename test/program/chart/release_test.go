@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	sh "pando/test/harness/containers"
 	"pando/test/harness/managed"
 	"pando/test/harness/manual"

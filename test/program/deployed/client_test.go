@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/test/harness/hosts"
 	"pando/test/harness/server"
 )

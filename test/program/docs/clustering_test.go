@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/internal/host/system"
+	"pando/internal/system"
 	"pando/test/harness/manual"
 	"pando/test/harness/need"
 	"pando/test/harness/netns"

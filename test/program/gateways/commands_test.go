@@ -13,7 +13,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )

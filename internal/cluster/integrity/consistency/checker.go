@@ -12,9 +12,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/integrity/consistency/verdict"
-	"pando/internal/cluster/peer"
-	"pando/internal/host/wait"
+	"pando/internal/peers/peer"
+	"pando/internal/peers/verdict"
+	"pando/internal/wait"
 	"pando/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"pando/internal/cluster/integrity/consistency/verdict"
+	"pando/internal/peers/verdict"
 	"pando/store"
 )
 

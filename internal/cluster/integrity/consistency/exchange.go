@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 )
 
 // route asks for the report of the checkpoint at a log index.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/cluster/integrity/consistency/verdict"
+	"pando/internal/peers/verdict"
 	"pando/internal/v3db"
 	"pando/store"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/cluster/integrity/consistency/verdict"
+	"pando/internal/peers/verdict"
 	"pando/internal/v3db"
 	"pando/store"
 )

@@ -10,10 +10,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/integrity/consistency/verdict"
-	"pando/internal/host/logmark"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/peers/verdict"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 	"pando/store"
 )
 

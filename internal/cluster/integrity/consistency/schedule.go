@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/host/wait"
+	"pando/internal/compat"
+	"pando/internal/wait"
 	"pando/store"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/durable"
 	"pando/internal/host/room"
 	"pando/internal/v3db"

@@ -26,11 +26,11 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/cluster/peer"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/room"
-	"pando/internal/host/wait"
+	"pando/internal/peers/peer"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 	"pando/raft/wal"
 )
 

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/fsys"
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 	"pando/raft/wal"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/address"
-	"pando/internal/host/logmark"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/member/address"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft/transport"
 	"pando/raft/wal"
 )

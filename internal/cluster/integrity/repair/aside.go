@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"pando/fsys"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/internal/host/durable"
 	"pando/internal/host/room"
 	"pando/raft"

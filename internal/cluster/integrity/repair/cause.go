@@ -3,7 +3,7 @@ package repair
 import (
 	"errors"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/raft"
 	"pando/raft/wal"
 )

@@ -13,10 +13,10 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/cluster/peer"
+	"pando/internal/datadir"
 	"pando/internal/host"
-	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
+	"pando/internal/peers/peer"
 )
 
 // Journal is what a member has to know when its data is gone. The file is JSON, and a line with its

@@ -11,7 +11,7 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/fsys/fsystest"
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 )
 
 // TestCrashWhileFilesMove ends the process at each call of the file system in turn. The next one

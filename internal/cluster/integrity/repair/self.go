@@ -11,8 +11,8 @@ import (
 
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/history/audit"
-	"pando/internal/host/logmark"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
 )

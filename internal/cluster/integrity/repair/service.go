@@ -14,13 +14,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/compat"
-	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/cluster/peer"
+	"pando/internal/compat"
 	"pando/internal/history/traffic"
 	"pando/internal/host"
 	"pando/internal/member/changes"
+	"pando/internal/peers/peer"
+	"pando/internal/peers/verdict"
 	"pando/raft"
 	"pando/store"
 )

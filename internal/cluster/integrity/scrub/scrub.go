@@ -18,9 +18,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/datadir"
-	"pando/internal/host/wait"
+	"pando/internal/datadir"
 	"pando/internal/member"
+	"pando/internal/wait"
 	"pando/store"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"pando/fsys"
+	"pando/internal/datadir"
 	"pando/internal/host"
-	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 )
 

@@ -15,12 +15,12 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/backups/offsite"
+	"pando/internal/certs/ca"
 	"pando/internal/cluster/integrity/repair"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/ca"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/history/offsite"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
+	"pando/internal/peers/peer"
 	"pando/raft"
 	"pando/raft/recovery"
 )

@@ -13,9 +13,9 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/cluster/integrity/repair"
-	"pando/internal/cluster/start/founding"
-	"pando/internal/host/datadir"
-	"pando/internal/host/wait"
+	"pando/internal/datadir"
+	"pando/internal/member/founding"
+	"pando/internal/wait"
 	"pando/raft/wal"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"pando/config"
 	"pando/discovery"
-	"pando/internal/cluster/compat/etcd3"
-	"pando/internal/cluster/peer"
+	"pando/internal/cluster/etcd3"
+	"pando/internal/peers/peer"
 	"pando/raft"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/integrity/consistency/verdict"
-	"pando/internal/cluster/peer"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
+	"pando/internal/peers/peer"
+	"pando/internal/peers/verdict"
 	"pando/raft"
 	"pando/raft/recovery"
 	"pando/store"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/cluster/compat/etcd3"
-	"pando/internal/cluster/peer"
+	"pando/internal/cluster/etcd3"
+	"pando/internal/peers/peer"
 	"pando/raft"
 	"pando/store"
 )

@@ -13,10 +13,10 @@ import (
 
 	"pando/backup"
 	"pando/config"
+	"pando/internal/backups/autobackup"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/history/autobackup"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/raft"
 )
 

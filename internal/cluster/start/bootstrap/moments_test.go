@@ -14,11 +14,11 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/internal/cluster/integrity/repair"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
+	"pando/internal/peers/peer"
+	"pando/internal/peers/verdict"
 	"pando/raft"
 	"pando/test/harness/need"
 )

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"pando/fsys"
-	"pando/internal/cluster/integrity/consistency/verdict"
 	"pando/internal/cluster/integrity/repair"
-	"pando/internal/host/datadir"
-	"pando/internal/host/logmark"
+	"pando/internal/datadir"
+	"pando/internal/logs/logmark"
+	"pando/internal/peers/verdict"
 	"pando/raft"
 )
 

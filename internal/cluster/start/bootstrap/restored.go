@@ -11,7 +11,7 @@ import (
 
 	"pando/backup"
 	"pando/config"
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 	"pando/raft"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/internal/cluster/compat/etcd3"
-	"pando/internal/host/datadir"
+	"pando/internal/cluster/etcd3"
+	"pando/internal/datadir"
 	"pando/internal/v3db"
 	"pando/raft"
 	"pando/store"

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/datadir"
+	"pando/internal/datadir"
 )
 
 // The only voter serves without its replicas. If it is an old copy, its own writes soon hide that a

@@ -15,10 +15,10 @@ import (
 	"pando/config"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/cluster/peer"
 	"pando/internal/host"
 	"pando/internal/host/netaddr"
 	"pando/internal/member/changes"
+	"pando/internal/peers/peer"
 	"pando/store"
 	"pando/urls"
 )

@@ -12,11 +12,11 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/address"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/history/traffic"
 	"pando/internal/host/netaddr"
+	"pando/internal/member/address"
+	"pando/internal/peers/peer"
 )
 
 // certifiedJoiner shows a member's certificate that exists only in memory.

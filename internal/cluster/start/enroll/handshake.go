@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"pando/auth"
-	"pando/internal/cluster/start/ca"
-	"pando/internal/host/wait"
+	"pando/internal/certs/ca"
+	"pando/internal/wait"
 	"pando/store"
 )
 

@@ -16,8 +16,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/auth"
-	"pando/internal/cluster/start/ca"
-	"pando/internal/guard/expiry"
+	"pando/internal/certs/ca"
+	"pando/internal/certs/expiry"
 	"pando/metrics"
 	"pando/store"
 )

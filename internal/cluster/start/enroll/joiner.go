@@ -18,14 +18,14 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/config"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/address"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/endpoint"
 	"pando/internal/guard/access"
 	"pando/internal/host"
 	"pando/internal/host/netaddr"
-	"pando/internal/host/wait"
+	"pando/internal/member/address"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 )
 
 // Protocol is offered by ALPN, beside HTTP/1.1, by a machine that has no certificate yet.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 )
 
 // The CA's certificate is public, so anybody can send it along with his own.

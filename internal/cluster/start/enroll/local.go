@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/endpoint"
+	"pando/internal/peers/peer"
 )
 
 // Local is a member on this machine, as root reaches it.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/cluster/start/address"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/host/netaddr"
+	"pando/internal/member/address"
 )
 
 // maxFormer bounds the earlier peer URLs that a member remembers.

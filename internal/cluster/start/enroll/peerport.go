@@ -9,12 +9,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/guard/access"
 	"pando/internal/history/audit"
 	"pando/internal/history/traffic"
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
+	"pando/internal/peers/peer"
 )
 
 const (

@@ -16,10 +16,10 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/address"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/host/netaddr"
+	"pando/internal/member/address"
+	"pando/internal/peers/peer"
 )
 
 // Setup describes a member that is about to start.

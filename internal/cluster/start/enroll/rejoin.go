@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"time"
 
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/address"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/host/netaddr"
+	"pando/internal/member/address"
+	"pando/internal/peers/peer"
 	"pando/store"
 )
 

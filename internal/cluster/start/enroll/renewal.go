@@ -8,9 +8,9 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/host"
-	"pando/internal/host/wait"
+	"pando/internal/wait"
 )
 
 // renew signs the certificates that are due. Once the member serves, it needs the lock.

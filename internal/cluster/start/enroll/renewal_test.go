@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 )
 
 // reloading are ports that report each reload.

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/auth"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/store"
 )
 

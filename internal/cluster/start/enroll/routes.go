@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 
 	"google.golang.org/grpc/status"
 )

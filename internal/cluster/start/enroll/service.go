@@ -15,11 +15,11 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/auth"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/guard/access"
 	"pando/internal/history/audit"
 	"pando/internal/member/changes"
+	"pando/internal/peers/peer"
 	"pando/store"
 )
 

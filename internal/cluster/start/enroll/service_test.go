@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"pando/auth"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/guard/access"
 	"pando/internal/member"
 	"pando/internal/member/changes"
+	"pando/internal/peers/peer"
 	"pando/test/harness/inprocess"
 )
 

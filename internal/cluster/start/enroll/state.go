@@ -7,7 +7,7 @@ import (
 
 	"pando/config"
 	"pando/fsys"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/internal/host"
 	"pando/internal/host/durable"
 )

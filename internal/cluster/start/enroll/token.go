@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"pando/config"
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 )
 
 const secretSize = 20

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/start/ca"
+	"pando/internal/certs/ca"
 	"pando/store"
 )
 

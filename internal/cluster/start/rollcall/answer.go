@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/address"
+	"pando/internal/member/address"
+	"pando/internal/peers/peer"
 )
 
 const maxOwnURLs = 16 // in a greeting

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/address"
+	"pando/internal/member/address"
+	"pando/internal/peers/peer"
 )
 
 const (

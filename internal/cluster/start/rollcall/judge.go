@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/cluster/admission"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/peers/admission"
+	"pando/internal/peers/peer"
 )
 
 // answers are the result of a roll call.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/cluster/admission"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/peers/admission"
+	"pando/internal/peers/peer"
 )
 
 var self = peer.Identity{Cluster: 9, Member: 1, Mark: "A", Process: "p", Index: 5}

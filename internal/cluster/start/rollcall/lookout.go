@@ -14,11 +14,11 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/integrity/repair"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/host/logmark"
 	"pando/internal/host/netaddr"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 )
 
 const (

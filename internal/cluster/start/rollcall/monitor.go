@@ -12,14 +12,14 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/config"
-	"pando/internal/cluster/admission"
-	"pando/internal/cluster/peer"
-	"pando/internal/cluster/start/address"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/cluster/start/founding"
-	"pando/internal/host/logmark"
-	"pando/internal/host/wait"
+	"pando/internal/logs/logmark"
+	"pando/internal/member/address"
+	"pando/internal/member/founding"
+	"pando/internal/peers/admission"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 )
 

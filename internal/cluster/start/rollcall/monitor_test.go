@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"pando/fsys"
-	"pando/internal/cluster/peer"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/host/wait"
 	"pando/internal/member"
 	"pando/internal/member/changes"
 	"pando/internal/member/links"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/test/harness/inprocess"
 )
 

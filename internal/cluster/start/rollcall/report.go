@@ -11,8 +11,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/cluster/peer"
-	"pando/internal/host/logmark"
+	"pando/internal/logs/logmark"
+	"pando/internal/peers/peer"
 	"pando/raft"
 	"pando/store"
 )

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/cluster/admission"
-	"pando/internal/cluster/peer"
-	"pando/internal/host/wait"
+	"pando/internal/peers/admission"
+	"pando/internal/peers/peer"
+	"pando/internal/wait"
 	"pando/raft"
 )
 

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"pando/internal/host/wait"
-	"pando/internal/ports/inbox"
+	"pando/internal/conn/inbox"
+	"pando/internal/wait"
 )
 
 // Network connects hosts. Any goroutine may call its methods.

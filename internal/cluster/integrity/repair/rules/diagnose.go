@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 )
 
 // heirOf returns the listed member that repairs have put in the place of an ID, or 0.

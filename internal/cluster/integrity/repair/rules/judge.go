@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 )
 
 // Cluster is what a leader knows, after a linearizable read.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 )
 
 // Applicant is a member that is damaged or empty.

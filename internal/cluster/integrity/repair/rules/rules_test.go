@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cluster/peer"
+	"pando/internal/peers/peer"
 )
 
 func member(id uint64) peer.Member {

@@ -1,0 +1,87 @@
+package etcd3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/coreos/go-semver/semver"
+
+	"pando/internal/compat"
+)
+
+// Program is what a member says about itself at /version on its peer port.
+type Program struct {
+	Server    string `json:"etcdserver"`
+	Cluster   string `json:"etcdcluster"`
+	Pando     string `json:"pando,omitempty"`      // Pando's own version; 1.0 and etcd have none
+	Migrating bool   `json:"besideEtcd,omitempty"` // of a Pando: see compat.Cluster.Migrating
+}
+
+// InFactPando is part of the version that a Pando with v3 keys reports unless it is beside etcd 3.
+const InFactPando = "in fact pando "
+
+// IsEtcd3 reports whether the program is etcd 3 or later.
+func (p Program) IsEtcd3() bool {
+	v, err := semver.NewVersion(p.Server)
+	return err == nil && v.Major >= 3 && p.Pando == ""
+}
+
+// atLeast reports whether a version is 3.4 or 3.5 with at least that patch level.
+func atLeast(version string, of34, of35 int64) bool {
+	v, err := semver.NewVersion(version)
+	return err == nil && v.Major == 3 && (v.Minor == 4 && v.Patch >= of34 || v.Minor == 5 && v.Patch >= of35)
+}
+
+// Refusal says why Pando cannot run beside an etcd 3 of that version in a cluster of that version.
+// It is nil if it can.
+func Refusal(version, cluster string) error {
+	v, err := semver.NewVersion(version)
+	switch {
+	case err != nil:
+		return fmt.Errorf("its version %.40q is unknown", version)
+	case v.Major > 3 || v.Minor >= 6:
+		return errors.New("etcd 3.6 and later do not survive Pando's entries, so all members have to change " +
+			"together: stop them all, then start Pando on each. To go back here, start etcd again")
+	case !atLeast(version, 4, 3):
+		return errors.New("only etcd 3.4.4, 3.5.3 and their later patches can run beside Pando: " +
+			"upgrade etcd, or stop all members and start Pando on each")
+	case compat.Minor(cluster) == "3.0":
+		return errors.New("the cluster's version is 3.0 until each of its first members has run etcd. " + etcdFirst)
+	case compat.Minor(cluster) != compat.Minor(version):
+		return fmt.Errorf("the cluster's version is %.40s, so an upgrade or a downgrade is under way: complete it first", cluster)
+	}
+	return nil
+}
+
+const etcdFirst = "Bootstrap the cluster with etcd alone, then replace one member at a time (docs/migration.md)"
+
+// ChecksRights reports whether an etcd checks the rights of v3 users as Pando does. An earlier one
+// carries out some transactions that Pando refuses.
+func ChecksRights(version string) bool { return atLeast(version, 44, 30) }
+
+// ErrRights is the reason for refusing v3 authentication beside an etcd that fails ChecksRights.
+var ErrRights = errors.New("with v3 authentication, etcd before 3.4.44 and 3.5.30 carries out requests that Pando refuses: " +
+	"upgrade etcd, or stop all members and start Pando on each")
+
+const (
+	// askTimeout bounds a question that a member answers from memory.
+	askTimeout = 2 * time.Second
+	// maxLeaseAnswer bounds the list of the keys of a lease, in bytes.
+	maxLeaseAnswer = 16 << 20
+)
+
+// read decodes the JSON that a member has at a path.
+func (e *Etcd3) read(ctx context.Context, urls []string, path string, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, e.o.Client.Limit(askTimeout))
+	defer cancel()
+	_, err := e.o.Client.Get(ctx, path, into, urls...)
+	return err
+}
+
+// ask finds out what a member runs now.
+func (e *Etcd3) ask(ctx context.Context, urls ...string) (p Program, err error) {
+	err = e.read(ctx, urls, "/version", &p)
+	return p, err
+}
