@@ -28,8 +28,10 @@
 // # Packages
 //
 //	machine       applies entries to both halves of the state
-//	txn           what a v2 transaction is, and its entry
 //	outcome       errors and timing of requests
+//	refusals      logs the requests that either API refuses
+//	founding      the mark that tells two clusters with one ID apart
+//	address       where a self-managed member is now
 //	links         the connections to the other members
 //	changes       changes of the membership
 //	housekeeping  what a member writes by itself: its record, and the expiry of keys

@@ -3,8 +3,8 @@ package arch
 import (
 	"go/ast"
 	"go/types"
-	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -15,22 +15,26 @@ var quoted = regexp.MustCompile("`([^`]+)`")
 // The packages of the tests are in no layer, so the product cannot import them either.
 func TestNoImportRunsUp(t *testing.T) {
 	page, _ := readPage("", "dev/architecture.md")
-	_, table, _ := strings.Cut(page, "| layer | packages |")
+	_, table, _ := strings.Cut(page, "| layer | folders |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	rows := map[string]int{"": 0} // main
 	for i, row := range strings.Split(table, "\n") {
 		for _, name := range quoted.FindAllStringSubmatch(row, -1) {
-			rows[name[1]] = i
+			folder := name[1]
+			_, listed := rows[folder]
+			exists := slices.ContainsFunc(sources(t), func(s *source) bool { return folderOf(s.dir) == folder })
+			if listed || !exists {
+				t.Errorf("the table of layers names %s, which is a subfolder, a repetition or missing", folder)
+			}
+			rows[folder] = i
 		}
 	}
 	layerOf := func(pkg string) int {
-		for dir := pkg; dir != "."; dir = path.Dir(dir) {
-			if row, listed := rows[dir]; listed {
-				return row
-			}
+		row, listed := rows[folderOf(pkg)]
+		if !listed {
+			t.Fatalf("%s is in no layer", folderOf(pkg))
 		}
-		t.Fatalf("%s is in no layer", pkg)
-		return 0
+		return row
 	}
 	for s, imported := range productImports(t) {
 		if layerOf(imported) < layerOf(s.dir) {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"pando/config"
 	"pando/test/harness/cluster"
 	"pando/test/harness/generated"
 )
@@ -48,8 +49,8 @@ func (s *samples) table() string {
 	}
 	var machine syscall.Sysinfo_t
 	_ = syscall.Sysinfo(&machine) // it fails only for a bad address
-	return text + fmt.Sprintf("\nThese times were measured on %s, on %d cores with a load average of %.0f.\n",
-		time.Now().Format(time.DateOnly), runtime.NumCPU(), float64(machine.Loads[2])/(1<<16))
+	return text + fmt.Sprintf("\nThese times were measured with Pando %s on %s, on %d cores with a load average of %.0f.\n",
+		config.Version, time.Now().Format(time.DateOnly), runtime.NumCPU(), float64(machine.Loads[2])/(1<<16))
 }
 
 func (s *samples) goals(fault string) (goals []string) {
