@@ -16,4 +16,5 @@
 //	read.go    a directory at a moment, with what expires in it
 //	plan.go    the difference
 //	apply.go   the writes
+//	history.go asks whether the audit history has changes since a moment
 package undo
