@@ -45,7 +45,7 @@ const noRoute = "404 page not found"
 
 // ownBody matches the bodies that members, and the proxies of etcd and Pando, send with 404 and 503.
 var ownBody = regexp.MustCompile(
-	`^(\{"errorCode":(100|300),|\{"message":"(etcdserver|proxy): |` + noRoute + `: the v2 API is off)`)
+	`^(\{"errorCode":(100|300),|\{"message":"(etcdserver|proxy|httpproxy): |` + noRoute + `: the v2 API is off)`)
 
 // Of says what a response proves.
 func Of(r Response) Verdict {

@@ -23,6 +23,7 @@ func TestOf(t *testing.T) {
 			{Status: 503, Body: `{"message":"etcdserver: too many requests"}`},
 			{Status: 503, Body: `{"message":"During election"}`, Header: member},
 			{Status: 503, Body: `{"message":"proxy: zero endpoints currently available"}`},
+			{Status: 503, Body: `{"message":"httpproxy: zero endpoints currently available"}`},
 		},
 		Unknown: {
 			{Status: 500, Body: `{"errorCode":300,"cause":"etcdserver: request timed out"}`, Header: member},
