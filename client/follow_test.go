@@ -214,3 +214,22 @@ func TestGiveUpCountsFromTheFailure(t *testing.T) {
 		t.Errorf("Follow gave up at once: %v", err)
 	}
 }
+
+// A read below a key fails with "Not a directory". For Follow, that is a directory that does not exist yet.
+func TestFollowBeginsBelowAKey(t *testing.T) {
+	s := server.Start(t, server.Options{})
+	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
+	must.Succeed(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
+	defer cancel()
+	first, err := c.Set(ctx, "/a/b/k", "1", client.SetOptions{})
+	must.Succeed(t, err)
+	must.Return(t)(c.Delete(ctx, "/a", client.DeleteOptions{Recursive: true}))
+	must.Return(t)(c.Set(ctx, "/a", "a key", client.SetOptions{}))
+
+	told := errors.New("an event was told")
+	o := client.FollowOptions{Recursive: true, After: first.Node.ModifiedIndex - 1}
+	if err := c.Follow(ctx, "/a/b", o, func(*client.Response) error { return told }); err != told {
+		t.Errorf("Follow ended before its first event: %v", err)
+	}
+}
