@@ -74,13 +74,15 @@ func takeSurvey(ctx context.Context, s *session.Session, since string) (*overvie
 	if err != nil {
 		return nil, audit.Warnings{}, err
 	}
-	warnings := survey.Warnings(ctx, c.Config(), cluster, since)
+	limited, cancel := survey.LimitWarnings(ctx, c.Config())
+	defer cancel()
+	warnings := survey.Warnings(limited, c.Config(), cluster, since)
 	slices.SortFunc(cluster.Members, func(a, b overview.Member) int { return cmp.Compare(a.Name, b.Name) })
 	for i, e := range cluster.BadEndpoints {
 		cluster.BadEndpoints[i].URL = console.WithoutPasswords(e.URL)
 	}
 	cluster.Judge()
-	survey.QuoteWarnings(ctx, c.Config(), cluster)
+	survey.QuoteWarnings(limited, c.Config(), cluster)
 	if signal, stopped := errors.AsType[*exit.Interrupt](context.Cause(ctx)); stopped {
 		return nil, audit.Warnings{}, signal
 	}

@@ -32,9 +32,18 @@ type collector struct {
 	since     string
 }
 
+// LimitWarnings returns the context for Warnings and QuoteWarnings. All their requests share one time
+// limit, so that the waits for several routes to a member do not add up.
+func LimitWarnings(ctx context.Context, cfg client.Config) (context.Context, context.CancelFunc) {
+	return within(ctx, cfg.Timeout+extraTime)
+}
+
 // Warnings returns the recent warnings of the members that Take has found. It asks no member that was
-// silent then, so the waits do not add up. Every failure becomes a gap.
+// silent then. Every failure becomes a gap.
 func Warnings(ctx context.Context, cfg client.Config, cluster *overview.Cluster, since string) audit.Warnings {
+	if ctx.Err() != nil {
+		return audit.MergeWarnings(audit.Warnings{Gaps: []audit.Gap{{Message: "no time was left to read the members' warnings"}}})
+	}
 	transport := endpoint.NewTransport(endpoint.Options{TLS: cfg.TLS})
 	defer transport.CloseIdleConnections()
 	c := &collector{cluster: cluster, since: since}
@@ -56,8 +65,6 @@ func (c *collector) hasFailed(at string) bool {
 // mayAsk is false if there are passwords and the user has no credentials, because the members would
 // record a refusal.
 func (c *collector) mayAsk(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout+extraTime)
-	defer cancel()
 	var v2 struct{ Enabled bool }
 	if c.cluster.Self == "" { // no overview tells whether there are passwords
 		for _, at := range c.endpoints {
@@ -102,7 +109,7 @@ func (c *collector) routesTo(ctx context.Context, m overview.Member) []string {
 	if c.cluster.EndpointsOnly || slices.ContainsFunc(c.endpoints, hasLogin) || slices.ContainsFunc(m.ClientURLs, c.hasFailed) {
 		return c.endpoints
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout+extraTime)
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
 	own, err := identity.Ask(c.identify).Find(ctx, m.ClientURLs, identity.Server{Member: m.ID})
 	if err != nil {
@@ -113,8 +120,6 @@ func (c *collector) routesTo(ctx context.Context, m overview.Member) []string {
 
 // fetch sends the login at once, because a first attempt without it would be recorded as a refusal.
 func (c *collector) fetch(ctx context.Context, at, member string) (list audit.Warnings, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout+extraTime)
-	defer cancel()
 	target, err := url.Parse(at + "/v2/top?" + url.Values{"recent": {c.since}, "member": {member}}.Encode())
 	if err != nil {
 		return list, audit.ErrSilent
