@@ -88,7 +88,7 @@ func MergeWarnings(lists ...Warnings) Warnings {
 
 // EarlyWarnings returns what anybody may read while this member waits for its first leader, and false
 // at any other time. The member cannot know yet whether its cluster has passwords. So it asks no peer,
-// and omits the entries about clients and keys.
+// and returns only its public entries.
 func (c *Cluster) EarlyWarnings(since string, only uint64) (Warnings, bool) {
 	if c.Own.List == nil || !c.Own.Forming() || c.guard.HasPasswords() {
 		return Warnings{}, false
@@ -96,7 +96,7 @@ func (c *Cluster) EarlyWarnings(since string, only uint64) (Warnings, bool) {
 	if only != 0 && only != c.member.MemberID() {
 		return MergeWarnings(Warnings{Gaps: []Gap{MissingWarnings(nameOf("", only), ErrSilent)}}), true
 	}
-	entries := slices.DeleteFunc(c.Own.since(since), func(e recent.Entry) bool { return e.Clients })
+	entries := slices.DeleteFunc(c.Own.since(since), func(e recent.Entry) bool { return !e.Public() })
 	return MergeWarnings(Warnings{Recent: entries}), true
 }
 

@@ -108,7 +108,7 @@ func (l *List) save(file fsys.File, state string, size int) int {
 // decode skips damaged lines.
 func decode(text []byte) (entries []Entry) {
 	for line := range bytes.Lines(text) {
-		var e Entry
+		e := Entry{loaded: true}
 		err := json.Unmarshal(line, &e)
 		if err == nil && e.Count > 0 && len(e.Message)+len(e.Details) <= maxText {
 			entries = append(entries, e)

@@ -39,7 +39,12 @@ type Entry struct {
 	Serial  uint64        `json:"-"`
 	touched uint64        // List.changes at the latest line; unlike Last, it never goes back
 	longest time.Duration // among the fields in Details
+	loaded  bool          // from the file of an earlier run
 }
+
+// Public reports whether anybody may read the entry. That holds only for the routine events of this run,
+// which name members and their URLs. Any warning may name a key, a user or a client.
+func (e Entry) Public() bool { return e.Routine && !e.Clients && !e.loaded }
 
 // Sort orders entries by the times at which they began.
 func Sort(entries []Entry) {

@@ -18,7 +18,8 @@ var (
 	// Keep lists a line of the level INFO.
 	Keep = mark("keep")
 	// Routine lists an INFO line that a healthy cluster logs too, such as a start or an election.
-	// Plain `pando status` prints no list if it would have only such lines.
+	// Plain `pando status` prints no list if it would have only such lines. Unless the line is also
+	// marked Clients, anybody may read it while the member waits for its first leader.
 	Routine = mark("routine")
 	// Clients is for a line about clients and keys, and for any line that a stranger can cause.
 	// These lines have their own list, so that they cannot push out the lines about members.
