@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"path"
 	"strings"
@@ -108,6 +109,12 @@ func (c *callers) logRefusal(client *traffic.Client, method string, key []byte, 
 		who := cmp.Or(client, traffic.Nobody)
 		return refusals.Request{Method: method, Key: string(key), From: who.Address, User: who.User}
 	})
+}
+
+// logOversized is rpcmeter.Options.Oversized.
+func (c *callers) logOversized(remote string, bytes int64) {
+	why := refusals.Reason{Text: "the message is larger than --max-request-bytes", Detail: fmt.Sprintf("it has %d bytes", bytes)}
+	c.refusals.Write(c.log, why, func() refusals.Request { return refusals.Request{From: hostOf(remote)} })
 }
 
 // recordRefusal records a call that has ended with an error, if that is a refusal. The request is nil

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/conn/ability"
+	"pando/internal/logs/logmark"
 	"pando/urls"
 )
 
@@ -117,6 +118,7 @@ func (m *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 		if err := m.member.MoveLeaderV3(ctx, r.TargetID); err != nil {
 			return nil, asStatus(err)
 		}
+		m.log.Info("a client has moved the leadership to "+members[i].Name, logmark.Routine, logmark.Clients)
 	}
 	return &pb.MoveLeaderResponse{Header: m.header(0)}, nil
 }

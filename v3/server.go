@@ -65,7 +65,9 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	}
 	renewer, defragmenter := newRenewer(c, s.primary), v3db.NewDefragmenter(life, d)
 
-	s.rpc = rpcmeter.New(o.meter(), append(o.grpc(), s.interceptors()...)...)
+	meter := o.meter()
+	meter.Oversized = who.logOversized
+	s.rpc = rpcmeter.New(meter, append(o.grpc(), s.interceptors()...)...)
 	pb.RegisterKVServer(s.rpc, s)
 	pb.RegisterWatchServer(s.rpc, &watchServer{service: s.service})
 	pb.RegisterLeaseServer(s.rpc, &leaseServer{service: s.service, renewer: renewer})

@@ -15,6 +15,7 @@ import (
 	"pando/internal/conn/failover"
 	"pando/internal/conn/inbox"
 	"pando/internal/conn/pace"
+	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/wait"
@@ -80,7 +81,8 @@ type clientPort struct {
 // API. Each connection gets an account in b. apiLog gets the panics of handlers.
 func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget.Budget, apiLog *zap.Logger) {
 	c := &clientPort{Ports: p, member: member, limits: ClientLimits(p.cfg), budget: b}
-	h := httpapi.WithHosts(p.cfg.Hosts, p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, c.withV3(api, rpc))))
+	h := p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, c.withV3(api, rpc)))
+	h = access.OnlyHosts(p.cfg.Hosts, h, p.logWrongHost)
 	if p.network != nil { // package front needs real sockets
 		server := httpapi.NewHTTPServer(h, p.log, c.limits)
 		openAccounts(server, b)
@@ -96,7 +98,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 				!member.MayWait(strings.TrimPrefix(r.URL.Path, "/v2/keys"), r.Method == http.MethodDelete)
 		},
 	})
-	others := p.front.Others()
+	var others net.Listener = wrongSchemes{p.front.Others(), p}
 	if rpc != nil {
 		c.limits.Streams = p.cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
 		c.toRPC, c.anyPings, c.sniffed = inbox.New(), inbox.New(), inbox.New()

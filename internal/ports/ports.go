@@ -16,6 +16,7 @@ import (
 	"pando/httpapi"
 	"pando/internal/certs/expiry"
 	"pando/internal/host"
+	"pando/internal/logs/seldom"
 	"pando/raft/transport"
 	"pando/tlsconfig"
 )
@@ -51,6 +52,7 @@ type Ports struct {
 
 	presented expiry.Clients
 	warnings  expiry.Warnings
+	strays    seldom.Limiter
 
 	clients, peers, metrics port
 	front                   *front.Server // nil until ServeClients
@@ -123,7 +125,7 @@ func (p *Ports) unbind() {
 
 // ServePeers begins to answer other members, in HTTP/1.1 only, as rafthttp speaks it.
 func (p *Ports) ServePeers(h http.Handler) {
-	h = p.refuseOtherNames(p.cfg.ListenPeer, refuseOtherSites(nil, h))
+	h = p.refuseOtherNames(p.cfg.ListenPeer, refuseOtherSites(nil, p.logWrongPort(h)))
 	p.serve(&p.peers, "peer", httpapi.NewHTTPServer(h, p.log, peerLimits()))
 }
 

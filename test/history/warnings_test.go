@@ -73,10 +73,11 @@ func TestWarningsAreForRootAndOutliveACrash(t *testing.T) {
 	guest.status("", "root also sees", "No problems")
 	records, _ := root.history("")
 	lacks(t, summary(records), "refused")
+	guest.do(4, "GET /v2/top?recent=1h")
+	lacks(t, root.status("--since 1h", "starting Pando"), "Insufficient", "only root")
 
 	guest.as("eve\x1b[2J:secret").do(4, "PUT /v2/keys/a?value=secret")
 	root.do(4, "PUT /v2/keys/a?prevValue=secret2 value=secret3")
-	guest.do(4, "GET /v2/top?recent=1h")
 	lacks(t, server.Get(t, s.Endpoint+"/ui/cluster.json"), "[2J")
 	root.status("", `wrong user name or password.* user=eve\\x1b\[2J from=127.0.0.1`, "No problems")
 	lacks(t, guest.as("root:secret").status("", "only root", "No problems"), "[2J")
@@ -126,6 +127,10 @@ func TestWarningsOfAllMembers(t *testing.T) {
 	all := m[0].Endpoint + "/v2/top?recent=1h"
 	server.Until(t, "a peer gets each entry once", func() bool { return strings.Count(server.Get(t, all), "planted") == 200 })
 
+	c.MoveLeader(m[1])
+	c.MoveLeader(m[0])
+	at(t, m[0]).status("--since 1h", "a client has moved the leadership")
+
 	m[2].Stop()
 	m[2].Become(cluster.At(t, server.Release16(t)))
 	m[2].Start()
@@ -144,11 +149,26 @@ func TestWarningsOfAllMembers(t *testing.T) {
 
 func TestWarningsBeforeTheFirstQuorum(t *testing.T) {
 	t.Parallel()
-	m := cluster.New(t, cluster.Options{Size: 3}).Members()[0]
+	c := cluster.New(t, cluster.Options{Size: 3})
+	m := c.Members()[0]
 	m.Launch()
 	at(t, m).status("--since 1h", "m0 +starting Pando")
 	m.Stop()
-	plantWarnings(t, m.Dir, time.Now(), recent.Entry{Message: "about a member"}, recent.Entry{Message: "about a key", Clients: true})
+	plantWarnings(t, m.Dir, time.Now(), recent.Entry{Message: "planted warning"}, recent.Entry{Message: "planted event", Routine: true})
 	m.Launch()
-	lacks(t, at(t, m).status("", "m0 +about a member"), "about a key")
+	lacks(t, at(t, m).status("--since 1h", "m0 +m1 cannot be reached yet"), "planted")
+	c.Members()[1].Launch()
+	c.Members()[2].Launch()
+	at(t, m).status("--since 1h", "planted warning", "planted event")
+}
+
+func TestStatusDoesNotListItsOwnV2Requests(t *testing.T) {
+	t.Parallel()
+	m := cluster.New(t, cluster.Options{Size: 1}).Members()[0]
+	m.Args = []string{"--enable-v2=false", "--ui", "off"}
+	m.Launch() // Start would read a v2 key
+	u := at(t, m)
+	lacks(t, u.status("--since 1h", "starting Pando", "No problems"), "refused")
+	u.do(4, "GET /v2/machines")
+	u.status("--since 1h", "v2 API is off.*/v2/machines")
 }

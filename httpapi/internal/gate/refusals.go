@@ -62,7 +62,11 @@ func (g *Gate) FailMessage(w http.ResponseWriter, r *http.Request, err error) {
 	case wire.MustCutConnection(err):
 		panic(http.ErrAbortHandler)
 	}
-	g.LogRefusal(r, refusals.V2(err, status))
+	why := refusals.V2(err, status)
+	if status == http.StatusUnauthorized && r.URL.Path == "/v2/top" && r.URL.Query().Has("recent") {
+		why = refusals.WarningsDenied
+	}
+	g.LogRefusal(r, why)
 	wire.WriteMessage(w, status, message)
 }
 
@@ -70,9 +74,14 @@ func isEnrollment(r *http.Request) bool {
 	return strings.HasPrefix(r.URL.Path, "/v2/tokens") || strings.HasPrefix(r.URL.Path, "/v2/certificates")
 }
 
+// probedPaths are tried by `pando status` on any server. A line about them would hide a real v2 client.
+var probedPaths = map[string]bool{"/v2/members": true, "/v2/stats/self": true, "/v2/auth/enable": true}
+
 // NotServed answers a request while the v2 API is off.
 func (g *Gate) NotServed(w http.ResponseWriter, r *http.Request) {
-	g.LogRefusal(r, refusals.V2Off)
+	if !probedPaths[r.URL.Path] {
+		g.LogRefusal(r, refusals.V2Off)
+	}
 	http.Error(w, ErrNotServed.Error(), http.StatusNotFound)
 }
 

@@ -90,3 +90,8 @@ func Refuse(w http.ResponseWriter, r *http.Request, cause string) {
 	enc.error(store.NewError(store.CodeRaftInternal, cause, 0))
 	enc.end()
 }
+
+func (h *Handler) refuseMethod(w http.ResponseWriter, r *http.Request, allowed []string) {
+	h.gate.LogRefusal(r, refusals.V2(nil, http.StatusMethodNotAllowed))
+	wire.NotAllowed(w, allowed)
+}

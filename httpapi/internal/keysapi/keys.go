@@ -28,10 +28,10 @@ func (h *Handler) ServeKey(w http.ResponseWriter, r *http.Request, key string) {
 	switch {
 	case r.Method == http.MethodGet, r.Method == http.MethodPut, r.Method == http.MethodHead, r.Method == http.MethodDelete:
 	case raw:
-		wire.NotAllowed(w, rawMethods)
+		h.refuseMethod(w, r, rawMethods)
 		return
 	case r.Method != http.MethodPost:
-		wire.NotAllowed(w, keysMethods)
+		h.refuseMethod(w, r, keysMethods)
 		return
 	}
 	p := progress{started: h.Now(), raw: raw}

@@ -16,6 +16,7 @@
 //	tokens.go    the token by which a root of v2 is known in v3
 //	enrolled.go  a self-managed cluster: its peer port, tokens for joining, revoked certificates
 //	forwarded.go says in the log why a proxy's certificate has not counted
+//	hosts.go     --host-whitelist
 //	takeover.go  restrictions that a cluster inherits from etcd 3
 //
 // It promises

@@ -48,7 +48,7 @@ func (l listener) Accept() (net.Conn, error) {
 func (s *Server) newConn(raw net.Conn) *conn {
 	o := &s.options
 	c := &conn{Conn: raw, account: o.Budget.Open(raw), maxBytes: o.MessageBytes, streams: map[uint32]inbound{}}
-	c.remote = raw.RemoteAddr().String()
+	c.remote, c.oversized = raw.RemoteAddr().String(), o.Oversized
 	s.conns.Store(c, nil)
 	c.release = sync.OnceFunc(func() {
 		s.conns.Delete(c)
@@ -65,11 +65,12 @@ func (s *Server) newConn(raw net.Conn) *conn {
 // before and after its handler, and which requests are arriving.
 type conn struct {
 	net.Conn
-	remote   string // RemoteAddr, which each call asks for
-	account  *budget.Account
-	maxBytes int // of a message
-	forget   func() bool
-	release  func()
+	remote    string // RemoteAddr, which each call asks for
+	account   *budget.Account
+	maxBytes  int // of a message
+	oversized func(remote string, bytes int64)
+	forget    func() bool
+	release   func()
 
 	mu       sync.Mutex
 	in, out  frames
@@ -197,6 +198,9 @@ func (c *conn) clientData(id uint32, p []byte) {
 		n := copy(s.prefix[s.inPrefix:], p)
 		s.inPrefix = (s.inPrefix + n) % prefixBytes
 		s.refused = s.inPrefix == 0 && !s.begin(c.account, c.maxBytes)
+		if s.missing > int64(c.maxBytes) {
+			c.oversized(c.remote, s.missing)
+		}
 		if s.refused && (n < prefixBytes || copy(p, refusedMessage[:]) < len(refusedMessage)) {
 			c.overrun = budget.ErrMemory // the start came in pieces, and cannot be replaced
 		}

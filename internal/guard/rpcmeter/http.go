@@ -29,6 +29,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = r.WithContext(context.WithValue(r.Context(), bodyKey{}, b))
 	r.Body = b
 	s.inner.ServeHTTP(progressWriter{w, account}, r)
+	if b.missing > int64(b.maxBytes) {
+		s.options.Oversized(r.RemoteAddr, b.missing)
+	}
 }
 
 type bodyKey struct{}

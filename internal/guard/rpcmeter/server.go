@@ -21,7 +21,7 @@ import (
 	"pando/internal/guard/budget"
 )
 
-// Options configure a Server. All are required.
+// Options configure a Server. All but Oversized are required.
 type Options struct {
 	Budget       *budget.Budget
 	Streams      int // bounds the calls on one connection of Serve
@@ -32,6 +32,8 @@ type Options struct {
 	Overhead func(request any, encoded []byte) int64
 	// Sent and Received are called with the size of each message.
 	Sent, Received func(bytes int)
+	// Oversized is told of a message beyond MessageBytes, which gRPC refuses before any interceptor.
+	Oversized func(remote string, bytes int64)
 }
 
 const (
@@ -66,6 +68,9 @@ type Server struct {
 
 // New returns a server with further options, such as chains of interceptors.
 func New(o Options, more ...grpc.ServerOption) *Server {
+	if o.Oversized == nil {
+		o.Oversized = func(string, int64) {}
+	}
 	s := &Server{options: o, pipe: bufconn.Listen(streamWindow)}
 	s.turns = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 	s.life, s.cancel = context.WithCancel(context.Background())

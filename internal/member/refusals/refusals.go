@@ -32,6 +32,10 @@ type Reason struct {
 // V2Off is logged without a warning, because Pando's own commands learn from it which API to use.
 var V2Off = Reason{Text: "the v2 API is off; --enable-v2 turns it on"}
 
+// WarningsDenied is logged without a warning, because `pando status` cannot know its user's rights
+// before it asks.
+var WarningsDenied = Reason{Text: "only root may read the recent warnings"}
+
 // V2 returns the reason for a response of the v2 API with an error and its HTTP status.
 func V2(err error, httpStatus int) Reason {
 	r := Reason{Text: http.StatusText(httpStatus), Failed: httpStatus >= http.StatusInternalServerError}
@@ -121,6 +125,8 @@ func (l *Log) Write(log *zap.Logger, why Reason, describe func() Request) {
 	switch {
 	case why.unexpected:
 		level = zap.ErrorLevel
+	case why == WarningsDenied:
+		level = zap.InfoLevel
 	case why == V2Off:
 		level, log = zap.InfoLevel, log.With(logmark.Routine)
 	}

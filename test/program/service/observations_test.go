@@ -95,6 +95,24 @@ func TestLogNamesRefusalsOnceAndWithoutSecrets(t *testing.T) {
 	})
 }
 
+func TestLogNamesStrayClients(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--host-whitelist", "127.0.0.1", "--max-request-bytes", "1000"}})
+	v3 := content.Connect(t, s.Endpoint)
+	for range 2 {
+		for _, at := range []string{
+			s.Endpoint, s.Peer, strings.Replace(s.Endpoint, "http", "https", 1), strings.Replace(s.Endpoint, "127.0.0.1", "localhost", 1),
+		} {
+			_, _, _ = server.Fetch(http.DefaultClient, "PATCH", at+"/v2/keys/a", "")
+		}
+		_, _ = v3.Put(server.Context(t), "large", strings.Repeat("SECRET", 200_000))
+	}
+	s.AwaitLog(t, "larger than --max-request-bytes")
+	logs(t, s, map[string]int{
+		"Method Not Allowed": 1, "used the peer port": 1, "used https://": 1, "not in --host-whitelist": 1, "SECRET": 0,
+	})
+}
+
 func TestLogNamesWhatWasRefreshedAndExpired(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
