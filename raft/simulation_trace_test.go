@@ -107,6 +107,9 @@ func (c traceCore) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.Che
 func (c traceCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	text := e.Level.String() + ": " + e.Message
 	for _, f := range fields {
+		if f.Type == zapcore.SkipType {
+			continue
+		}
 		enc := zapcore.NewMapObjectEncoder()
 		f.AddTo(enc)
 		text += fmt.Sprintf(" %s=%v", f.Key, enc.Fields[f.Key])

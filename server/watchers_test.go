@@ -19,6 +19,7 @@ import (
 	"pando/config"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/history/recent"
 	"pando/internal/host"
 	"pando/test/harness/need"
 )
@@ -42,6 +43,7 @@ func startHere(t testing.TB, args ...string) (s *parts, addr string) {
 		t.Fatal(err)
 	}
 	o := Options{Logger: zap.NewNop(), Opening: func() {}, Started: func() {}, Settled: func([]string, bool) {}}
+	o.Logger, o.warnings = recent.Attach(o.Logger)
 	p, err := startPrepared(begin, o)
 	if err != nil {
 		t.Fatal(err)

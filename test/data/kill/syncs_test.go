@@ -42,6 +42,7 @@ exec strace -D -f -y -z -qq -s 2000 -o '%s/trace' -e 'trace=/^(p?write|send|f(da
 	for line := range strings.Lines(string(must.Read(t, dir+"/trace"))) {
 		cache.follow(line)
 	}
+	delete(cache.unsynced, dir+"/data/member/warnings") // never synced, so that a slow disk delays no stop
 	for _, path := range slices.Sorted(maps.Keys(cache.unsynced)) {
 		_, err := os.Stat(path)
 		if err == nil && strings.HasPrefix(path, dir) {
