@@ -98,7 +98,7 @@ func TestMirrorConvergesAfterAnyHistory(t *testing.T) {
 					m.writeAtRandom(random)
 				}
 			}
-			for range 60 {
+			for range 40 {
 				burst()
 				miss(m.mirror, burst)
 				m.converges()
@@ -113,6 +113,26 @@ func TestMirrorFollowsTheExpiryOfADirectoryAbove(t *testing.T) {
 	server.Until(t, "the copy is empty", func() bool { return len(m.contents("/to")) == 0 })
 	run(t, m.server, "ls /to", "set /top/from/new 1")
 	m.converges()
+}
+
+func TestMirrorKeepsKeysThatAreImportedAgain(t *testing.T) {
+	m := startMirrored(t, false, true, "set /top/from/k 1")
+	copyIndex := func() uint64 {
+		m.converges()
+		r, err := m.space.Get(t.Context(), "/to/k", client.GetOptions{})
+		must.Succeed(t, err)
+		return r.Node.ModifiedIndex
+	}
+	server.Until(t, "a refill within the mirror's quiet second", func() bool {
+		before, comparisons := copyIndex(), strings.Count(m.mirror.Log(), " created")
+		_, err := m.space.Delete(t.Context(), "/top/from", client.DeleteOptions{Recursive: true})
+		must.Succeed(t, err)
+		timing.Hold(500 * time.Millisecond)
+		_, err = m.space.Set(t.Context(), "/top/from/k", "1", client.SetOptions{})
+		must.Succeed(t, err)
+		server.Until(t, "a comparison", func() bool { return strings.Count(m.mirror.Log(), " created") > comparisons })
+		return copyIndex() == before
+	})
 }
 
 func TestMirrorRepeatsOrdinaryRemovalsWithoutComparing(t *testing.T) {

@@ -27,6 +27,8 @@ const (
 	checkEvery = 2 * time.Second
 	// waitingEvents is how many events wait while others are written. They are then written together.
 	waitingEvents = 64
+	// A source counts as refilled after refillQuiet without an event, or after refillPatience.
+	refillQuiet, refillPatience = time.Second, 10 * time.Second
 )
 
 // errReshaped stands for an event that cannot be repeated as it is. Like keyspace.ErrGap, it makes
@@ -112,9 +114,26 @@ func (m *mirroring) follow(ctx context.Context, copied *client.Response) error {
 		})
 	})
 	err := m.repeat(ctx, events)
+	if errors.Is(err, errReshaped) {
+		awaitRefill(events)
+	}
 	stop(err)
 	follower.Wait()
 	return cmp.Or(err, ended)
+}
+
+// awaitRefill discards events until the source is quiet, because an import often follows the deletion
+// of a directory. An earlier comparison would remove keys that are about to return, and a mirror in
+// the opposite direction would repeat those removals at the source.
+func awaitRefill(events <-chan *client.Response) {
+	deadline := time.Now().Add(refillPatience)
+	for open := true; open && time.Now().Before(deadline); {
+		select {
+		case _, open = <-events:
+		case <-time.After(refillQuiet):
+			return
+		}
+	}
 }
 
 // repeat writes events until there are no more, and refreshes keys with a TTL between them.
