@@ -66,6 +66,14 @@ func (m mirrored) converges() {
 	})
 }
 
+// indexOfCopy waits until both sides are the same, and returns when a key was last written.
+func (m mirrored) indexOfCopy(key string) uint64 {
+	m.converges()
+	r, err := m.space.Get(m.Context(), key, client.GetOptions{})
+	must.Succeed(m, err)
+	return r.Node.ModifiedIndex
+}
+
 // writeAtRandom changes the source, a directory above it, or a neighbour with a similar name.
 func (m mirrored) writeAtRandom(random *rand.Rand) {
 	names := strings.Fields("/top /top/fr /top/from /top/from/a /top/from/b /top/from/a/a /top/from/a/b /top/from/b/a")
@@ -117,27 +125,37 @@ func TestMirrorFollowsTheExpiryOfADirectoryAbove(t *testing.T) {
 
 func TestMirrorKeepsKeysThatAreImportedAgain(t *testing.T) {
 	m := startMirrored(t, false, true, "set /top/from/k 1")
-	copyIndex := func() uint64 {
-		m.converges()
-		r, err := m.space.Get(t.Context(), "/to/k", client.GetOptions{})
-		must.Succeed(t, err)
-		return r.Node.ModifiedIndex
-	}
 	server.Until(t, "a refill within the mirror's quiet second", func() bool {
-		before, comparisons := copyIndex(), strings.Count(m.mirror.Log(), " created")
+		before, comparisons := m.indexOfCopy("/to/k"), strings.Count(m.mirror.Log(), " created")
 		_, err := m.space.Delete(t.Context(), "/top/from", client.DeleteOptions{Recursive: true})
 		must.Succeed(t, err)
 		timing.Hold(500 * time.Millisecond)
 		_, err = m.space.Set(t.Context(), "/top/from/k", "1", client.SetOptions{})
 		must.Succeed(t, err)
 		server.Until(t, "a comparison", func() bool { return strings.Count(m.mirror.Log(), " created") > comparisons })
-		return copyIndex() == before
+		return m.indexOfCopy("/to/k") == before
 	})
+}
+
+// The test plays a mirror in the opposite direction, which repeats a deployment at the source.
+func TestMirrorDoesNotRepeatAnEchoedRemoval(t *testing.T) {
+	m := startMirrored(t, false, true, "set /top/from/d/k 1")
+	var deployed uint64
+	miss(m.mirror, func() {
+		run(t, m.server, "rm -r /to/d", "set /to/d/k 2", "rm -r /top/from/d", "set /top/from/d/k 2")
+		deployed = m.indexOfCopy("/to/d/k")
+	})
+	run(t, m.server, "set /top/from/last 1")
+	if m.indexOfCopy("/to/d/k") != deployed {
+		t.Error("the mirror has removed the new key")
+	}
 }
 
 func TestMirrorRepeatsOrdinaryRemovalsWithoutComparing(t *testing.T) {
 	m := startMirrored(t, false, true, "set /top/from/a/k 1", "set /top/fr/k 1")
-	miss(m.mirror, func() { run(t, m.server, "rm -r /top/from/a", "rm -r /top/fr", "set /top/from/b 1") })
+	miss(m.mirror, func() { run(t, m.server, "rm -r /top/from/a", "rm -r /top/fr", "set /top/from/b/k 1") })
+	m.converges()
+	run(t, m.server, "rm -r /top/from/b")
 	m.converges()
 	if strings.Contains(m.mirror.Log(), "warning") {
 		t.Error(m.mirror.Log())

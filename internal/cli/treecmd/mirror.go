@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -57,6 +58,7 @@ type mirroring struct {
 	once     bool
 	prune    bool
 	replica  keyspace.Replica
+	written  uint64 // the destination's index after the last writes of this mirror
 	changes  int
 	told     time.Time
 }
@@ -184,8 +186,31 @@ func (m *mirroring) writesFor(events []*client.Response) ([]keyspace.Write, erro
 	return writes, nil
 }
 
+// withoutEchoes leaves out the removal of a directory that has been removed at the destination too.
+// The removal may have come from there, through a mirror in the opposite direction. If the directory
+// has been created there again, withoutEchoes returns errReshaped, which gives its keys time to arrive.
+func (m *mirroring) withoutEchoes(ctx context.Context, writes []keyspace.Write) (kept []keyspace.Write, _ error) {
+	for _, w := range writes {
+		inside := func(earlier keyspace.Write) bool { return keyspace.Within(earlier.Key, w.Key) }
+		if w.Remove && w.Dir && !slices.ContainsFunc(kept, inside) {
+			there, err := m.to.Get(ctx, w.Key, client.GetOptions{Quorum: true, NamesOnly: true})
+			if keyspace.IsMissing(err) {
+				continue
+			}
+			if err == nil && there.Node.CreatedIndex > m.written {
+				return nil, errReshaped
+			}
+		}
+		kept = append(kept, w)
+	}
+	return kept, nil
+}
+
 func (m *mirroring) write(ctx context.Context, events []*client.Response) error {
 	writes, err := m.writesFor(events)
+	if err == nil {
+		writes, err = m.withoutEchoes(ctx, writes)
+	}
 	if err != nil {
 		return err
 	}
@@ -206,7 +231,9 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 	index := events[len(events)-1].Node.ModifiedIndex
 	m.changes, m.from.index = m.changes+len(events), max(m.from.index, index)
 	m.tell(index)
-	return findGap(ctx, &m.to)
+	err = findGap(ctx, &m.to)
+	m.written = m.to.index
+	return err
 }
 
 // insist tries again while the destination, or the source, cannot be reached.

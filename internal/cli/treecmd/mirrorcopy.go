@@ -45,6 +45,7 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 	if err := m.to.checkIndex(ctx); err != nil {
 		return nil, err
 	}
+	m.written = m.to.index
 	report := summary.report(m.from.dir)
 	report["index"] = l.Index
 	err = m.s.ShowLine(report, fmt.Sprintf("%s at index %d: %s", m.s.FormatKey(m.from.dir), l.Index, summary))
