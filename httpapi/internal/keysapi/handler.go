@@ -16,8 +16,8 @@ import (
 	"pando/store"
 )
 
-// Server is the part of httpapi.Server that the keys API uses.
-type Server interface {
+// member is the part of httpapi.Server that the keys API uses.
+type member interface {
 	Do(ctx context.Context, c store.Command) (store.Result, error)
 	DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error
 	Crowded() bool
@@ -29,8 +29,8 @@ type Server interface {
 	MemberID() uint64
 }
 
-// Observer is httpapi.Observer.
-type Observer interface {
+// observer is httpapi.Observer.
+type observer interface {
 	Route(name string) func(method string, status int, took time.Duration)
 	Slow()
 	KeyV2(key string)
@@ -47,7 +47,7 @@ type Options struct {
 	Past     *past.Past
 	Now      func() time.Time
 	Clock    *clock.Clock
-	Observer Observer
+	Observer observer
 	Slow     time.Duration
 	Tracer   *tracing.Tracer
 }
@@ -56,7 +56,7 @@ type Options struct {
 type Handler struct {
 	Options
 
-	server    Server
+	server    member
 	gate      *gate.Gate
 	clusterID []string // the header's value
 	slow      *slowlog.Log
@@ -64,7 +64,7 @@ type Handler struct {
 }
 
 // New returns the keys API of a member.
-func New(s Server, g *gate.Gate, o Options) *Handler {
+func New(s member, g *gate.Gate, o Options) *Handler {
 	return &Handler{
 		Options: o, server: s, gate: g, clusterID: []string{wire.HexID(s.ClusterID())},
 		slow: slowlog.New(o.Slow, g.Logger), answered: o.Observer.Route("keys"),

@@ -18,7 +18,7 @@ import (
 const quorumGet = "QGET"
 
 // timingContext is a context with a Timing. It must not be used for a second command: a timeout
-// that passes just as Server.Do returns still reads it, from a goroutine of package context.
+// that passes just as the member's Do returns still reads it, from a goroutine of package context.
 type timingContext struct {
 	context.Context
 	timing outcome.Timing

@@ -37,7 +37,7 @@ type transaction struct {
 	replaced int64 // View.Replaced from before the transaction
 }
 
-// ServeTxn serves /v2/txn. The Server has to be a txn.Transactor.
+// ServeTxn serves /v2/txn. The member has to be a txn.Transactor.
 func (h *Handler) ServeTxn(w http.ResponseWriter, r *http.Request) {
 	t := &transaction{h: h, w: w, r: r, progress: progress{started: h.Now()}}
 	f := parse.NewForm(h.Bodies, h.gate.Budget)
