@@ -27,7 +27,7 @@ func TestLinesPerMinute(t *testing.T) {
 		if n := allowed(l, 2); n != 0 {
 			t.Errorf("%d more lines within the minute", n)
 		}
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		for _, want := range []int64{997, 0} {
 			if dropped, ok := l.Allow("0"); !ok || dropped.Integer != want {
 				t.Errorf("after a minute: %t, with %d dropped, want %d", ok, dropped.Integer, want)

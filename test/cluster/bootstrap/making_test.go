@@ -23,7 +23,7 @@ type difference struct {
 }
 
 var differences = []difference{
-	{`(founders|started)$`, ` `, "with a space after the colon"},
+	{`(founders|started)$`, ` `, "with a space**, as etcd did up to 3.2"},
 	{`member/list`, `^\.header\.revision.*`, "The header has a `revision`"},
 	{`added: .*member.list`, ` isLearner:true|peer-d, , \w+`, "v3 lists it as a learner"},
 	{`endpoint status`, `, N, , N, N, N%, N|, N, N, N, , , false$|, N, N(, N, $)?`, "field 9 instead of 5"},
