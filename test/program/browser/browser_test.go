@@ -159,6 +159,8 @@ func TestSlowMember(t *testing.T) {
 	others := c.Without(leader)
 	others[0].Suffer(server.Faults{Slow: 300 * time.Millisecond})
 	leader.MustPut("/myapp/log_level", "info")
+	// A disk counts as slow only after several slow syncs.
+	server.Repeat(t, 500*time.Millisecond, func(int) { _, _ = leader.Put("/myapp/log_level", "info") })
 	walk(t, "cluster.js", others[1].Endpoint, others[0].Name)
 }
 

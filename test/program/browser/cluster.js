@@ -1,6 +1,6 @@
 // The page of a follower tells which of the others is slow, and what to do.
 const assert = require('node:assert/strict');
-const { ask3, get, journey, pictures, put, scene } = require('./page.js');
+const { ask3, get, journey, pictures, scene } = require('./page.js');
 const { plant } = require('./sample.js');
 
 journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (page, url, slow) => {
@@ -8,9 +8,6 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
     await plant(url, 500);
     await page.reload();
   }
-  const write = () => put(url, '/myapp/log_level', { value: 'info' }); // a time counts for a minute
-  await write();
-  await write(); // one slow write does not count
   await page.getByRole('link', { name: /members|is slow/ }).first().click();
   await page.getByRole('row', { name: new RegExp(`^${slow} .* slow`) }).waitFor();
   await page.getByRole('alert').getByText(`${slow} is slow.`).waitFor();
@@ -18,7 +15,6 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
   for (const end = Date.now() + 50000; pictures && Date.now() < end;) { // so that there is something to plot
     await Promise.all([get(url, '/myapp/log_level'), ask3(url, 'kv/range', { key: 'YQ==', serializable: true })]);
   }
-  await write();
   await page.locator('.unwell', { hasText: slow }).waitFor();
   await scene(page, 'ui-cluster');
   assert.deepEqual(await page.locator('.members td:first-child strong').allTextContents(), ['m0', 'm1', 'm2']);
@@ -47,7 +43,6 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
   assert.ok(!link.startsWith(url));
   await page.unroute('**/cluster.json');
 
-  await write();
   // On a busy machine others may be slow as well.
   await page.getByRole('listitem').filter({ hasText: `${slow} is slow.` }).getByRole('link', { name: 'What to do' }).click();
   await page.getByRole('heading', { name: 'The disk is slow' }).waitFor();
