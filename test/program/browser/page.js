@@ -7,6 +7,9 @@ const { chromium } = require('playwright-core');
 
 /** @typedef {import('playwright-core').Page} Page */
 
+// patience only ends a wait that would never succeed. It is server.Patience, in milliseconds.
+const patience = 60000;
+
 // browser is the first Chromium in PATH. The headless shell takes less processor time.
 function browser() {
   for (const dir of process.env.PATH?.split(':') ?? []) {
@@ -47,7 +50,7 @@ async function journey(options, walk) {
   const [url, ...more] = process.argv.slice(2);
   const chrome = await launch();
   const page = await chrome.newPage({ viewport: { width: 1100, height: 700 }, ...options });
-  page.setDefaultTimeout(20000);
+  page.setDefaultTimeout(patience);
   /** @type {unknown[]} */
   const wrong = [];
   // The console names each answer that is a refusal; those are the page's to handle.
@@ -172,7 +175,7 @@ async function get3(url, key, token) {
 /** @param {string} url @param {number} count */
 async function watchers(url, count) {
   let text = '';
-  for (const end = Date.now() + 20000; Date.now() < end; await new Promise((resolve) => setTimeout(resolve, 50))) {
+  for (const end = Date.now() + patience; Date.now() < end; await new Promise((resolve) => setTimeout(resolve, 50))) {
     text = /^pando_watchers .*$/m.exec(await (await fetch(url + '/metrics')).text())?.[0] ?? '';
     if (text === `pando_watchers ${count}`) return;
   }
