@@ -17,6 +17,9 @@ const (
 	repeatedFailure = "peer deactivated again"
 )
 
+// streamNotFound is in the error of rafthttp if a peer refuses a stream with 404.
+const streamNotFound = "failed to find local node"
+
 // routineWarnings are those of rafthttp that every stop of a member causes, several times each.
 var routineWarnings = []string{
 	"closed TCP streaming connection with remote peer",
@@ -109,6 +112,9 @@ func (t *Transport) noteFailure(fields []zapcore.Field) {
 		f.AddTo(line)
 	}
 	_, cause, _ := strings.Cut(fmt.Sprint(line.Fields["error"]), " (")
+	if strings.Contains(cause, streamNotFound) {
+		cause = "status 404: the peer does not know this member yet, or the URL is not a peer URL"
+	}
 	t.failures.Store(line.Fields["peer-id"], strings.TrimSuffix(cause, ")"))
 }
 

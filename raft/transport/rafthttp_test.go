@@ -3,6 +3,7 @@ package transport
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -31,5 +32,21 @@ func TestWhatRafthttpSays(t *testing.T) {
 	await(t, "a stream", func() bool { return announced.Load() != nil })
 	if got := announced.Load(); got != ServerVersion+" "+MinClusterVersion {
 		t.Errorf("it announces %s", got)
+	}
+}
+
+// A member that lags does not know the newest members, and refuses their streams for a while.
+func TestLastFailureAtAPeerThatLags(t *testing.T) {
+	joiner, lagging := startNode(t, 1, "127.0.0.1:0"), startNode(t, 2, "127.0.0.1:0")
+	if err := joiner.AddPeer(2, []string{lagging.url}); err != nil {
+		t.Fatal(err)
+	}
+	var cause string
+	await(t, "a failure", func() bool {
+		_, cause = joiner.LastFailure(2)
+		return cause != ""
+	})
+	if !strings.Contains(cause, "does not know this member") {
+		t.Errorf("the cause is %q", cause)
 	}
 }
