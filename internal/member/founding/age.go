@@ -29,8 +29,25 @@ func (m *Mark) fresh() string {
 	return mark + timeEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, uint32(host.Now().Unix())))
 }
 
-// FoundedAlone reports whether this process has founded a cluster of one member.
+// FoundedAlone reports whether this process has founded a cluster of one member, or continues a
+// founding that was interrupted before Serving.
 func (m *Mark) FoundedAlone() bool { return !m.foundedAlone.IsZero() }
+
+func (m *Mark) setFoundedAlone(alone bool) {
+	m.foundedAlone = time.Time{}
+	if alone {
+		m.foundedAlone = time.Now()
+	}
+	m.unserved.Store(alone)
+}
+
+// Serving records that the member is about to serve keys, so that its next start is no founding. The
+// record is as durable as that of SetBlank.
+func (m *Mark) Serving() {
+	if m.unserved.Swap(false) {
+		m.saveOrWarn()
+	}
+}
 
 // OnProbation reports whether a single member has founded this cluster on an empty directory, less
 // than an hour ago. The founding process does not depend on the wall clock for that.

@@ -7,6 +7,7 @@
 // that no snapshot or backup contains, so a restore drops it and --force-new-cluster keeps it.
 //
 // The same file says whether the data directory is blank: it began empty, and has never caught up.
+// It also says whether a member that has founded its cluster alone has yet to serve keys.
 package founding
 
 import (
@@ -30,14 +31,15 @@ import (
 // Mark is a member's copy of the mark. It never changes once it is set. Any goroutine may call its
 // methods.
 type Mark struct {
-	file    durable.StateFile
-	log     *zap.Logger
-	value   atomic.Value // a string
-	blank   atomic.Bool
-	unsaved atomic.Bool // the last write of the file has failed
-	mu      sync.Mutex  // held while the file is written
+	file     durable.StateFile
+	log      *zap.Logger
+	value    atomic.Value // a string
+	blank    atomic.Bool
+	unserved atomic.Bool // the file has unservedLine
+	unsaved  atomic.Bool // the last write of the file has failed
+	mu       sync.Mutex  // held while the file is written
 
-	foundedAlone time.Time // zero unless this process has done so; Reset sets it before the member runs
+	foundedAlone time.Time // zero unless FoundedAlone; it is set before the member runs
 }
 
 // Load reads the mark of a data directory. A damaged file counts as none: a wrong mark would shut
@@ -46,6 +48,8 @@ func Load(disk fsys.FS, dataDir string, log *zap.Logger) *Mark {
 	file := durable.StateFile{Disk: disk, Path: datadir.InMember(dataDir, datadir.Founding)}
 	m := &Mark{file: file, log: log}
 	text, blank := strings.CutSuffix(file.Text(), blankLine)
+	text, unserved := strings.CutSuffix(text, unservedLine)
+	m.setFoundedAlone(unserved)
 	m.value.Store(decode(text))
 	m.blank.Store(blank)
 	return m
@@ -54,6 +58,10 @@ func Load(disk fsys.FS, dataDir string, log *zap.Logger) *Mark {
 // blankLine ends the file while the directory is blank. Releases before 1.5.0 take such a file for
 // damaged and replace it, so the line cannot outlast a catch-up under those releases.
 const blankLine = "never caught up\n"
+
+// unservedLine precedes blankLine until a lone founder first serves keys. Releases before 1.7.0 take
+// the mark before that line for damaged, and replace the file.
+const unservedLine = "never served\n"
 
 // encode returns the mark's line in the file: the mark and its checksum. Without a mark there is no line.
 func encode(mark string) string {
@@ -79,9 +87,7 @@ func (m *Mark) Blank() bool { return m.blank.Load() }
 // Reset durably forgets the mark, and makes the directory blank. It comes before a new log is made.
 // alone says that the log founds a cluster of one member, which is then on probation.
 func (m *Mark) Reset(alone bool) error {
-	if alone {
-		m.foundedAlone = time.Now()
-	}
+	m.setFoundedAlone(alone)
 	m.value.Store("")
 	m.blank.Store(true)
 	if err := durable.MakeDir(m.file.Disk, filepath.Dir(m.file.Path)); err != nil {
@@ -126,6 +132,9 @@ func (m *Mark) save() (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	text := encode(m.String())
+	if m.unserved.Load() {
+		text += unservedLine
+	}
 	if m.Blank() {
 		text += blankLine
 	}

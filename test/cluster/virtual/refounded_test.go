@@ -131,6 +131,27 @@ func TestFounderListensPastASilentCaller(t *testing.T) {
 	})
 }
 
+// The old cluster has another ID, which would not stop a server that has served.
+func TestFounderListensAgainUntilItHasServed(t *testing.T) {
+	for _, listened := range []float64{0, 0.4} {
+		run(t, usual(0), func(c *cluster) {
+			beginFromBackup(1)(c, func() {})
+			first := c.members[0]
+			for _, m := range c.members {
+				inprocess.Must(c.t, m.kill())
+			}
+			first.loseDisk()
+			first.start()
+			c.pass(listened)
+			inprocess.Must(c.t, first.kill())
+			c.pass(24 * 3600)
+			c.members[1].start()
+			first.start()
+			first.givesWay()
+		})
+	}
+}
+
 func TestFirstRequestOfASingleServerWaitsBriefly(t *testing.T) {
 	const atOnce = 100 * time.Millisecond
 	for name, k := range map[string]struct {

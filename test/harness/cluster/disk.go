@@ -43,5 +43,5 @@ func (m *Member) StoredMark() (string, error) {
 	if strings.Contains(string(text), "never caught up") {
 		return "", fmt.Errorf("%v is blank", m)
 	}
-	return string(text), err
+	return strings.TrimSuffix(string(text), "never served\n"), err
 }

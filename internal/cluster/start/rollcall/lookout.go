@@ -41,7 +41,7 @@ const (
 // The caller may also be a leftover of a cluster that was abandoned. So what follows from a call
 // depends on how far the server has come:
 //
-//   - While the server listens at its first start, it gives way to any earlier cluster.
+//   - While the server listens before it first serves, it gives way to any earlier cluster.
 //   - Once it has served, it gives way only to a cluster with its own ID.
 //   - Once it is established, it only warns.
 type Lookout struct {
@@ -79,6 +79,7 @@ func (l *Lookout) Listen(ctx context.Context, limit time.Duration) {
 	}
 	select {
 	case l.listened <- struct{}{}:
+		l.start.Mark.Serving()
 	case <-ctx.Done():
 	}
 }
