@@ -84,14 +84,19 @@ func pathsOf(t *testing.T, route chi.Route) []string {
 	return slices.Compact(paths)
 }
 
+func TestEveryRouteHasItsCosts(t *testing.T) {
+	for path, rules := range apitest.Routes(t) {
+		if rules.Read.Cost == 0 || rules.Change.Cost == 0 {
+			t.Errorf("%s has no cost", path)
+		}
+	}
+}
+
 func TestEveryRouteHasItsGuard(t *testing.T) {
 	need.NoRaceDetector(t)
 	for _, p := range []access.Passwords{{}, {V2: true}, {V3: true}, {V2: true, V3: true}} {
 		g := withAllRoutes(t, p)
 		for _, route := range httpapi.RouterOf(g.Handler).Routes() {
-			if row := access.RouteOf(route.Pattern); row.Read.Cost == 0 || row.Change.Cost == 0 {
-				t.Errorf("%s has no cost", route.Pattern)
-			}
 			for _, path := range pathsOf(t, route) {
 				for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE"} {
 					for _, login := range []string{"", "u:upw", "u:v3", "root:rpw", "root:v3"} {

@@ -11,12 +11,14 @@ import (
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/internal/conn/ability"
+	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 )
 
 // handler serves the client port.
 type handler struct {
 	keys   *keysapi.Handler
+	table  []route
 	router http.Handler
 	cors   wire.CORS
 	budget *budget.Budget
@@ -60,6 +62,16 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	h.router.ServeHTTP(w, prepareForChi(r))
+}
+
+// Rules returns the rules of each path, also of a route that is off. The tests of rights walk them, so
+// that no new route goes untested.
+func (h *handler) Rules() map[string]access.Route {
+	rules := map[string]access.Route{}
+	for _, r := range h.table {
+		rules[r.base()] = r.rules()
+	}
+	return rules
 }
 
 // logPanic logs a panic with its stack and lets it go on to net/http, which closes the connection.

@@ -14,8 +14,41 @@ import (
 	"pando/internal/history/tracing"
 )
 
-// router registers routes behind the common middleware. Each route has a name under which its
-// requests are counted, and may have checks of its own.
+// route is a row of the table in routes.go.
+type route struct {
+	path    string
+	subtree bool // the handler also gets all paths below
+	// name labels the route's metrics. Without a name, the router neither counts nor traces requests,
+	// and leaves their conditions, such as If-Match, to the handler.
+	name string
+
+	handler    http.HandlerFunc
+	collection chi.Router   // a sub-router, in place of a handler
+	checks     []wire.Check // run before the client's rights are checked
+	off        bool         // this server lacks the feature
+
+	class        access.Class // who may use the route; without a class, nobody may
+	publicReads  bool         // the class does not apply to GET and HEAD
+	read, change access.Cost  // of GET and HEAD, and of all other methods
+	served       access.Served
+}
+
+// base is the route's path without a wildcard.
+func (r route) base() string { return strings.TrimSuffix(r.path, "/*") }
+
+func (r route) rules() access.Route {
+	rules := access.Route{
+		Read:   access.Rule{Class: r.class, Cost: r.read},
+		Change: access.Rule{Class: r.class, Cost: r.change},
+		Served: r.served,
+	}
+	if r.publicReads {
+		rules.Read.Class = access.Public
+	}
+	return rules
+}
+
+// router serves routes behind the common middleware.
 type router struct {
 	mux      *chi.Mux
 	gate     *gate.Gate
@@ -24,44 +57,48 @@ type router struct {
 	tracer   *tracing.Tracer
 }
 
-// unobserved is the name of the routes whose requests the router neither counts nor traces. It also
-// leaves their conditions, such as If-Match, to their handlers.
-const unobserved = ""
-
-// handle registers one pattern.
-func (rt *router) handle(pattern, name string, f http.HandlerFunc, checks ...wire.Check) {
-	rt.with(pattern, name, checks).Handle(pattern, f)
+func newRouter(table []route, o Options, g *gate.Gate, keys *keysapi.Handler) http.Handler {
+	rt := &router{mux: chi.NewMux(), gate: g, keys: keys, observer: o.Observer, tracer: o.Tracer}
+	for _, r := range table {
+		if !r.off {
+			rt.register(r)
+		}
+	}
+	if o.Page != nil {
+		rt.mux.NotFound(notFoundOrPage)
+	}
+	return rt.mux
 }
 
-// subtree registers a path, and all paths below it.
-func (rt *router) subtree(path, name string, f http.HandlerFunc, checks ...wire.Check) {
-	rt.handle(path, name, f, checks...)
-	rt.handle(path+"/*", name, f, checks...)
+func (rt *router) register(r route) {
+	chain := rt.middleware(r)
+	if r.collection != nil {
+		chain.Mount(r.path, r.collection)
+		return
+	}
+	chain.Handle(r.path, r.handler)
+	if r.subtree {
+		chain.Handle(r.path+"/*", r.handler)
+	}
 }
 
-// mount registers the sub-router of a collection.
-func (rt *router) mount(path, name string, collection chi.Router, checks ...wire.Check) {
-	rt.with(path, name, checks).Mount(path, collection)
-}
-
-// with returns the middleware of a route, in the order in which a request passes through it. As in
-// etcd, a route's own checks come before the client's rights, and so run outside any sub-router.
-func (rt *router) with(pattern, name string, checks []wire.Check) chi.Router {
-	row := access.RouteOf(pattern)
-	chain := rt.mux.With()
-	if name != unobserved {
-		chain.Use(rt.observe(strings.TrimSuffix(pattern, "/*"), name))
+// middleware returns the middleware of a route, in the order in which a request passes through it. As
+// in etcd, a route's own checks come before the client's rights, and so run outside any sub-router.
+func (rt *router) middleware(r route) chi.Router {
+	chain, checks := rt.mux.With(), r.checks
+	if r.name != "" {
+		chain.Use(rt.observe(r.base(), r.name))
 		checks = append(checks, unconditional)
 	}
-	chain.Use(rt.gate.Served(row).Then)
+	chain.Use(rt.gate.Served(r.rules()).Then)
 	for _, check := range checks {
 		chain.Use(check.Then)
 	}
 	fail := rt.gate.FailMessage
-	if IsPast(pattern) {
+	if IsPast(r.path) {
 		fail = rt.keys.Fail
 	}
-	return chain.With(rt.gate.Admit(row, fail))
+	return chain.With(rt.gate.Admit(r.rules(), fail))
 }
 
 // observe returns the middleware that counts and traces the requests at and below a path.
@@ -98,10 +135,20 @@ func unconditional(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// allow refuses other methods than those given. It does so after all middleware, whereas the check
-// wire.Only comes before the client's rights and turn.
+// only returns the checks that refuse other methods than those given, before the client's rights and turn.
+func only(methods ...string) []wire.Check { return []wire.Check{wire.Only(methods...)} }
+
+// allow refuses other methods than those given, after the client's rights and turn.
 func allow(f http.HandlerFunc, methods ...string) http.HandlerFunc {
 	return wire.Only(methods...).Then(f).ServeHTTP
+}
+
+// optional returns the function of a handler that is nil while its route is off.
+func optional(h http.Handler) http.HandlerFunc {
+	if h == nil {
+		return nil
+	}
+	return h.ServeHTTP
 }
 
 // prepareForChi makes chi match the decoded path, and unknown methods. chi would answer an unknown

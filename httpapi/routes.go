@@ -2,123 +2,146 @@ package httpapi
 
 import (
 	"net/http"
-
-	"github.com/go-chi/chi/v5"
+	"slices"
 
 	"pando/httpapi/internal/admin"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/wire"
+	"pando/internal/guard/access"
 	"pando/internal/txn"
 )
 
-// routes is the table of the client port's routes. Each path also needs a row in
-// internal/guard/access/classes.go, which says who may use it. Without a row, nobody may.
-func routes(s Server, o Options, g *gate.Gate, keys *keysapi.Handler) http.Handler {
-	rt := &router{mux: chi.NewMux(), gate: g, keys: keys, observer: o.Observer, tracer: o.Tracer}
-	rt.keyRoutes(s, o)
-	rt.clusterRoutes(s, o)
-	rt.userRoutes(s, o)
-	rt.reportRoutes(s, o)
-	rt.processRoutes(s, o)
-	return rt.mux
+// routes is the table of the client port's routes. Each row begins with a path and its handler,
+// and ends with who may use the route, and what that costs.
+func routes(s Server, o Options, g *gate.Gate, keys *keysapi.Handler) []route {
+	return slices.Concat(keyRoutes(s, o, keys), clusterRoutes(s, o, g, keys.Fail), userRoutes(s, o, g),
+		healthRoutes(s, o), reportRoutes(s, o, g), processRoutes(s, o))
 }
 
 // keyRoutes read and write keys. A GET, HEAD or PUT of a key takes a shortcut: see handler.ServeHTTP.
-func (rt *router) keyRoutes(s Server, o Options) {
-	rt.subtree("/v2/keys", unobserved, rt.keys.ServeHTTP)
-	rt.subtree("/v2/raw", unobserved, rt.keys.ServeHTTP)
-	if _, ok := s.(txn.Transactor); ok {
-		rt.handle("/v2/txn", "txn", rt.keys.ServeTxn, wire.Only("POST"))
-	}
-	if o.Past != nil {
-		rt.handle("/v2/past", "past", rt.keys.ServeMoment, wire.Only("GET"))
-		rt.subtree("/v2/past/keys", "past", rt.keys.ServePastKeys, wire.Only("GET"))
-	}
-	if o.Self != nil {
-		rt.subtree("/v2/self", "self", allow(rt.keys.ServeSelf, "GET", "HEAD"))
+func keyRoutes(s Server, o Options, keys *keysapi.Handler) []route {
+	_, transacts := s.(txn.Transactor)
+	return []route{
+		{path: "/v2/keys", subtree: true, handler: keys.ServeHTTP,
+			class: access.Keys, read: access.Search, change: access.Logged, served: access.WithV2},
+		{path: "/v2/raw", subtree: true, handler: keys.ServeHTTP,
+			class: access.Keys, read: access.Cheap, change: access.Logged, served: access.WithV2},
+		{path: "/v2/txn", name: "txn", handler: keys.ServeTxn, checks: only("POST"), off: !transacts,
+			class: access.Keys, read: access.Cheap, change: access.Logged, served: access.WithV2},
+		{path: "/v2/past", name: "past", handler: keys.ServeMoment, checks: only("GET"), off: o.Past == nil,
+			class: access.Public, read: access.Moment, change: access.Cheap},
+		{path: "/v2/past/keys", subtree: true, name: "past", handler: keys.ServePastKeys,
+			checks: only("GET"), off: o.Past == nil,
+			class: access.Keys, read: access.Replay, change: access.Cheap, served: access.WithV2},
+		{path: "/v2/self", subtree: true, name: "self", handler: allow(keys.ServeSelf, "GET", "HEAD"), off: o.Self == nil,
+			class: access.Keys, read: access.Search, change: access.Cheap, served: access.WithV2},
 	}
 }
 
 // clusterRoutes manage the members and their data.
-func (rt *router) clusterRoutes(s Server, o Options) {
-	g, id := rt.gate, s.ClusterID()
+func clusterRoutes(s Server, o Options, g *gate.Gate, failAsKeys gate.FailFunc) []route {
+	id := s.ClusterID()
 	members := &admin.Members{Server: s, Gate: g, ClusterID: id}
 	if roles, ok := s.(Roles); ok {
 		members.RoleOf = roles.MemberRole
 	}
-	rt.mount("/v2/members", "members", members.Routes(), members.Checks()...)
-	rt.handle("/v2/machines", "machines", allow(members.ServeMachines, "GET", "HEAD"))
-	if o.Migration != nil {
-		migration := &admin.Migration{Status: o.Migration.Status, Finish: o.Migration.Finish, ClusterID: id}
-		rt.handle("/v2/migration", "members", g.OrMessage(migration.Serve), wire.Only("GET", "DELETE"))
-	}
-	if o.OpenV3 != nil {
-		shares := &admin.Shares{Server: s, Guard: o.Guard, OpenV3: o.OpenV3, Fail: rt.keys.Fail, ClusterID: id}
-		rt.mount("/v2/shares", "shares", shares.Routes())
-	}
-	if o.Backup != nil {
-		take := func() (admin.Snapshot, error) { return o.Backup() }
-		snapshots := &admin.Snapshots{Take: take, Remote: o.RemoteBackups, Gate: g, ClusterID: id}
-		rt.handle("/v2/snapshot", "snapshot", g.OrMessage(snapshots.Serve), wire.Only("GET", "HEAD"))
+	migration := &admin.Migration{Move: o.Migration, ClusterID: id}
+	shares := &admin.Shares{Server: s, Guard: o.Guard, OpenV3: o.OpenV3, Fail: failAsKeys, ClusterID: id}
+	take := func() (admin.Snapshot, error) { return o.Backup() }
+	snapshots := &admin.Snapshots{Take: take, Remote: o.RemoteBackups, Gate: g, ClusterID: id}
+	return []route{
+		{path: "/v2/members", name: "members", collection: members.Routes(), checks: members.Checks(),
+			class: access.Server, publicReads: true, read: access.Cheap, change: access.Logged},
+		{path: "/v2/machines", name: "machines", handler: allow(members.ServeMachines, "GET", "HEAD"),
+			class: access.Public, read: access.Cheap, change: access.Cheap, served: access.WithV2},
+		{path: "/v2/migration", name: "members", handler: g.OrMessage(migration.Serve),
+			checks: only("GET", "DELETE"), off: o.Migration == nil,
+			class: access.Server, read: access.Survey, change: access.Survey},
+		{path: "/v2/shares", name: "shares", collection: shares.Routes(), off: o.OpenV3 == nil,
+			class: access.Server, read: access.Cheap, change: access.Logged},
+		{path: "/v2/snapshot", name: "snapshot", handler: g.OrMessage(snapshots.Serve),
+			checks: only("GET", "HEAD"), off: o.Backup == nil,
+			class: access.Server, read: access.Backup, change: access.Cheap},
 	}
 }
 
 // userRoutes manage users, roles, tokens and certificates.
-func (rt *router) userRoutes(s Server, o Options) {
-	g, id := rt.gate, s.ClusterID()
-	auth := &admin.Auth{Server: s, Service: o.Auth, Gate: g, ClusterID: id}
-	rt.handle("/v2/auth/enable", "auth", g.OrMessage(auth.ServeEnable), auth.Capable, wire.Only("GET", "PUT", "DELETE"))
-	rt.mount("/v2/auth/users", "auth", auth.Users(), auth.Checks()...)
-	rt.mount("/v2/auth/roles", "auth", auth.Roles(), auth.Checks()...)
-	if o.Enrollment != nil {
-		enrollment := &admin.Enrollment{Answer: o.Enrollment, ClusterID: id}
-		rt.subtree("/v2/tokens", "auth", g.OrMessage(enrollment.Serve))
-		rt.subtree("/v2/certificates", "auth", g.OrMessage(enrollment.Serve))
+func userRoutes(s Server, o Options, g *gate.Gate) []route {
+	auth := &admin.Auth{Server: s, Service: o.Auth, Gate: g, ClusterID: s.ClusterID()}
+	enrollment := &admin.Enrollment{Answer: o.Enrollment, ClusterID: s.ClusterID()}
+	enroll := g.OrMessage(enrollment.Serve)
+	return []route{
+		{path: "/v2/auth/enable", name: "auth", handler: g.OrMessage(auth.ServeEnable),
+			checks: []wire.Check{auth.Capable, wire.Only("GET", "PUT", "DELETE")}, served: access.WithV2Users,
+			class: access.Users, publicReads: true, read: access.Cheap, change: access.Logged},
+		{path: "/v2/auth/users", name: "auth", collection: auth.Users(), checks: auth.Checks(),
+			class: access.Users, read: access.List, change: access.Logged, served: access.WithV2Users},
+		{path: "/v2/auth/roles", name: "auth", collection: auth.Roles(), checks: auth.Checks(),
+			class: access.Users, read: access.List, change: access.Logged, served: access.WithV2Users},
+		{path: "/v2/tokens", subtree: true, name: "auth", handler: enroll, off: o.Enrollment == nil,
+			class: access.Server, read: access.List, change: access.Logged},
+		{path: "/v2/certificates", subtree: true, name: "auth", handler: enroll, off: o.Enrollment == nil,
+			class: access.Server, read: access.List, change: access.Logged},
 	}
 }
 
-// reportRoutes tell how the member is, and what its clients have done.
-func (rt *router) reportRoutes(s Server, o Options) {
+// healthRoutes are for probes and monitoring systems.
+func healthRoutes(s Server, o Options) []route {
 	health := &admin.Health{Server: s, Alarms: func() admin.Alarms { return admin.Alarms(o.Alarms()) }}
 	health.Observer, _ = o.Observer.(HealthObserver)
-	rt.handle("/health", "health", allow(health.Serve, "GET"))
-	rt.subtree("/livez", "health", allow(health.ServeProbes, "GET"))
-	rt.subtree("/readyz", "health", allow(health.ServeProbes, "GET"))
-	if o.Metrics != nil {
-		rt.handle("/metrics", "metrics", o.Metrics.ServeHTTP)
+	return []route{
+		{path: "/health", name: "health", handler: allow(health.Serve, "GET"),
+			class: access.Public, read: access.Logged, change: access.Cheap},
+		{path: "/livez", subtree: true, name: "health", handler: allow(health.ServeProbes, "GET"),
+			class: access.Public, read: access.Cheap, change: access.Cheap},
+		{path: "/readyz", subtree: true, name: "health", handler: allow(health.ServeProbes, "GET"),
+			class: access.Public, read: access.Logged, change: access.Cheap},
+		{path: "/metrics", name: "metrics", handler: optional(o.Metrics), off: o.Metrics == nil,
+			class: access.Public, read: access.Report, change: access.Report},
 	}
+}
+
+// reportRoutes tell what the member and its clients have done.
+func reportRoutes(s Server, o Options, g *gate.Gate) []route {
 	stats := &admin.Stats{Server: s, Statistics: o.Statistics, Directories: o.Directories}
-	if o.Statistics != nil {
-		rt.handle("/v2/stats/self", "stats", allow(stats.ServeSelf, "GET"))
-		rt.handle("/v2/stats/leader", "stats", allow(stats.ServeLeader, "GET"))
-		rt.handle("/v2/stats/store", "stats", allow(stats.ServeStore, "GET"))
-	}
-	if o.Directories != nil {
-		rt.handle("/v2/stats/directories", "stats", stats.ServeDirectories, wire.Only("GET"))
-	}
-	if o.Cluster != nil {
-		history := &admin.History{Server: s, Cluster: o.Cluster, Gate: rt.gate, Now: o.Now}
-		rt.handle("/v2/history", "history", rt.gate.OrMessage(history.ServeRecords), wire.Only("GET"))
-		rt.handle("/v2/top", "history", rt.gate.OrMessage(history.ServeTop), wire.Only("GET"), history.EarlyWarnings)
+	history := &admin.History{Server: s, Cluster: o.Cluster, Gate: g, Now: o.Now}
+	return []route{
+		{path: "/v2/stats/self", name: "stats", handler: allow(stats.ServeSelf, "GET"), off: o.Statistics == nil,
+			class: access.Public, read: access.Cheap, change: access.Cheap, served: access.WithV2},
+		{path: "/v2/stats/leader", name: "stats", handler: allow(stats.ServeLeader, "GET"), off: o.Statistics == nil,
+			class: access.Public, read: access.Cheap, change: access.Cheap, served: access.WithV2},
+		{path: "/v2/stats/store", name: "stats", handler: allow(stats.ServeStore, "GET"), off: o.Statistics == nil,
+			class: access.Public, read: access.Cheap, change: access.Cheap, served: access.WithV2},
+		{path: "/v2/stats/directories", name: "stats", handler: stats.ServeDirectories,
+			checks: only("GET"), off: o.Directories == nil,
+			class: access.Server, read: access.Report, change: access.Cheap},
+		{path: "/v2/history", name: "history", handler: g.OrMessage(history.ServeRecords),
+			checks: only("GET"), off: o.Cluster == nil,
+			class: access.Server, read: access.Query, change: access.Cheap},
+		{path: "/v2/top", name: "history", handler: g.OrMessage(history.ServeTop),
+			checks: []wire.Check{wire.Only("GET"), history.EarlyWarnings}, off: o.Cluster == nil,
+			class: access.Server, read: access.Query, change: access.Cheap},
 	}
 }
 
 // processRoutes concern the program itself: its version, its web page and its debugging aids.
-func (rt *router) processRoutes(s Server, o Options) {
-	rt.handle("/version", "version", allow(admin.Version(s, o.V3), "GET"))
-	rt.handle("/openapi.yaml", unobserved, allow(serveOpenAPI, "GET", "HEAD"))
-	if o.Page != nil {
-		rt.handle("/ui/*", "ui", allow(o.Page.ServeHTTP, "GET", "HEAD"))
-		rt.handle("/ui", unobserved, redirectToPage(http.StatusMovedPermanently))
-		rt.mux.NotFound(notFoundOrPage)
-	}
+func processRoutes(s Server, o Options) []route {
 	debug := &admin.Debug{EngineStatus: o.EngineStatus, SetLogLevel: o.SetLogLevel, Logger: o.Logger}
-	rt.handle("/debug/vars", unobserved, allow(debug.ServeVars, "GET"))
-	if o.SetLogLevel != nil {
-		rt.handle("/config/local/log", "log", allow(debug.ServeLogLevel, "PUT"))
-	}
-	if o.Pprof {
-		rt.subtree("/debug/pprof", unobserved, admin.ServeProfile)
+	return []route{
+		{path: "/version", name: "version", handler: allow(admin.Version(s, o.V3), "GET"),
+			class: access.Public, read: access.Cheap, change: access.Cheap},
+		{path: "/openapi.yaml", handler: allow(serveOpenAPI, "GET", "HEAD"),
+			class: access.Public, read: access.Cheap, change: access.Cheap},
+		{path: "/ui/*", name: "ui", handler: allow(optional(o.Page), "GET", "HEAD"), off: o.Page == nil,
+			class: access.Public, read: access.Cheap, change: access.Cheap},
+		{path: "/ui", handler: redirectToPage(http.StatusMovedPermanently), off: o.Page == nil,
+			class: access.Public, read: access.Cheap, change: access.Cheap},
+		{path: "/debug/vars", handler: allow(debug.ServeVars, "GET"),
+			class: access.Public, read: access.Report, change: access.Cheap},
+		{path: "/config/local/log", name: "log", handler: allow(debug.ServeLogLevel, "PUT"), off: o.SetLogLevel == nil,
+			class: access.Public, read: access.Cheap, change: access.Cheap},
+		{path: "/debug/pprof", subtree: true, handler: admin.ServeProfile, off: !o.Pprof,
+			class: access.Public, read: access.Profile, change: access.Profile},
 	}
 }

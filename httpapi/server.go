@@ -138,7 +138,10 @@ func New(s Server, o Options) http.Handler {
 		Past: o.Past, Now: o.Now, Clock: o.Clock, Observer: o.Observer, Slow: o.Slow, Tracer: o.Tracer,
 	})
 	s.View().CountAuthLookup() // as the reference's API does when it begins
-	return &handler{keys: keys, router: routes(s, o, g, keys), cors: origins, budget: o.Budget, log: o.Logger}
+	table := routes(s, o, g, keys)
+	return &handler{
+		keys: keys, table: table, router: newRouter(table, o, g, keys), cors: origins, budget: o.Budget, log: o.Logger,
+	}
 }
 
 func (o *Options) setDefaults(s Server) {

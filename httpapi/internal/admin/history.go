@@ -102,7 +102,7 @@ func (h *History) ServeRecords(w http.ResponseWriter, r *http.Request) error {
 	if h.Server.ReadBarrier(ctx) != nil {
 		gaps = append(gaps, audit.Gap{Message: "the member that was asked reaches no leader: the latest changes may be missing"})
 	}
-	if _, _, err := h.Gate.AuthorizeRoute(w, r, access.RouteOf("/v2/history")); err != nil { // by what is known now
+	if err := h.Gate.AuthorizeOperator(w, r); err != nil { // by what is known now
 		return err
 	}
 	list := &lineList{out: &paced{w: w}, last: last, text: []byte(`{"records":[`)}

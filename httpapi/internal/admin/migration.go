@@ -9,8 +9,10 @@ import (
 
 // Migration serves /v2/migration, the move of a running cluster from etcd 3 to Pando.
 type Migration struct {
-	Status    func(context.Context) any
-	Finish    func(context.Context) error
+	Move interface {
+		Status(context.Context) any
+		Finish(context.Context) error
+	}
 	ClusterID uint64
 }
 
@@ -18,10 +20,10 @@ type Migration struct {
 func (m *Migration) Serve(w http.ResponseWriter, r *http.Request) error {
 	setClusterID(w, m.ClusterID)
 	if r.Method == http.MethodDelete {
-		if err := m.Finish(r.Context()); err != nil {
+		if err := m.Move.Finish(r.Context()); err != nil {
 			return err
 		}
 	}
-	wire.WriteJSON(w, http.StatusOK, m.Status(r.Context()))
+	wire.WriteJSON(w, http.StatusOK, m.Move.Status(r.Context()))
 	return nil
 }

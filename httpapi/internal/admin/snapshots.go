@@ -13,7 +13,6 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
 	"pando/internal/conn/ability"
-	"pando/internal/guard/access"
 )
 
 // Snapshots serves /v2/snapshot.
@@ -54,7 +53,7 @@ func (s *Snapshots) Serve(w http.ResponseWriter, r *http.Request) error {
 		}
 	}()
 	// Passwords may have been switched on since the request was admitted.
-	if _, _, err := s.Gate.AuthorizeRoute(w, r, access.RouteOf("/v2/snapshot")); err != nil {
+	if err := s.Gate.AuthorizeOperator(w, r); err != nil {
 		return err
 	}
 	header, index := w.Header(), wire.Decimal(b.Index())

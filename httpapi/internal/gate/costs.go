@@ -42,7 +42,7 @@ func (g *Gate) inTurn(w http.ResponseWriter, r *http.Request, route access.Route
 		return err
 	}
 	defer leave()
-	if _, _, err := g.AuthorizeRoute(w, r, route); err != nil { // the rules may have changed during the wait
+	if _, _, err := g.authorizeRoute(w, r, route); err != nil { // the rules may have changed during the wait
 		return err
 	}
 	if rule.Cost.Streams() {

@@ -71,17 +71,17 @@ func (g *Gate) Admit(route access.Route, fail FailFunc) func(http.Handler) http.
 // checkRights returns the request to serve. A change gets a context that checks the rights again if
 // the rules change before the request reaches the log.
 func (g *Gate) checkRights(w http.ResponseWriter, r *http.Request, route access.Route) (_ *http.Request, user string, _ error) {
-	at, user, err := g.AuthorizeRoute(w, r, route)
+	at, user, err := g.authorizeRoute(w, r, route)
 	if err == nil && route.Change.Class == access.Users && !wire.IsRead(r) {
 		g.catchUpWithRecords(r)
-		at, user, err = g.AuthorizeRoute(w, r, route) // by what is known now
+		at, user, err = g.authorizeRoute(w, r, route) // by what is known now
 	}
 	if err != nil || at == 0 || wire.IsRead(r) {
 		return r, user, err
 	}
 	ctx := traffic.WithClient(r.Context(), g.Count(r, user))
 	return r.WithContext(&access.Admission{Context: ctx, At: at, Decide: func() error {
-		_, _, err := g.AuthorizeRoute(w, r, route)
+		_, _, err := g.authorizeRoute(w, r, route)
 		return err
 	}}), user, nil
 }
@@ -107,10 +107,18 @@ func ruleOf(route access.Route, r *http.Request) access.Rule {
 	return route.Change
 }
 
-// AuthorizeRoute returns the log index of the state that has admitted a request, 0 if none was
+// AuthorizeOperator checks that a client may manage the server. A handler calls it if the rules may
+// have changed since Admit.
+func (g *Gate) AuthorizeOperator(w http.ResponseWriter, r *http.Request) error {
+	rule := access.Rule{Class: access.Server}
+	_, _, err := g.authorizeRoute(w, r, access.Route{Read: rule, Change: rule})
+	return err
+}
+
+// authorizeRoute returns the log index of the state that has admitted a request, 0 if none was
 // asked, and the user whose password it has checked. It leaves the class Keys to the handler, which
 // knows the key.
-func (g *Gate) AuthorizeRoute(w http.ResponseWriter, r *http.Request, route access.Route) (at uint64, user string, err error) {
+func (g *Gate) authorizeRoute(w http.ResponseWriter, r *http.Request, route access.Route) (at uint64, user string, err error) {
 	class := ruleOf(route, r).Class
 	if class == access.Public || class == access.Keys {
 		return 0, "", nil

@@ -74,7 +74,7 @@ func FuzzCredentials(f *testing.F) {
 func TestRouteWithoutAClassOrCostIsRefused(t *testing.T) {
 	s, w := apitest.NewMember(t, store.Options{}), httptest.NewRecorder()
 	g := &gate.Gate{Server: s, Guard: access.New(access.Options{Member: s}), Logger: zap.NewNop()}
-	g.Admit(access.RouteOf("/new"), g.FailMessage)(http.NotFoundHandler()).ServeHTTP(w, httptest.NewRequest("GET", "/new", nil))
+	g.Admit(access.Route{}, g.FailMessage)(http.NotFoundHandler()).ServeHTTP(w, httptest.NewRequest("GET", "/new", nil))
 	if w.Code != 401 {
 		t.Error(w.Code)
 	}

@@ -1,12 +1,6 @@
 package access
 
-import (
-	"maps"
-	"slices"
-	"strings"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-)
+import pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 // Rule says who may make a request, and what it may take.
 type Rule struct {
@@ -14,7 +8,7 @@ type Rule struct {
 	Cost  Cost
 }
 
-// Route has the rules of an HTTP route.
+// Route has the rules of an HTTP route. The table is in httpapi/routes.go.
 type Route struct {
 	Read   Rule // of GET and HEAD
 	Change Rule // of all other methods
@@ -32,51 +26,6 @@ const (
 	// WithV2Users routes also exist while v2's passwords are the only ones that guard the server.
 	WithV2Users
 )
-
-// RouteOf returns the row of a router's pattern. "/a/*" has the row of "/a".
-func RouteOf(pattern string) Route { return routes[strings.TrimSuffix(pattern, "/*")] }
-
-// Patterns lists the routes.
-func Patterns() []string { return slices.Sorted(maps.Keys(routes)) }
-
-var routes = map[string]Route{
-	"/v2/keys":         {Rule{Keys, Search}, Rule{Keys, Logged}, WithV2},
-	"/v2/raw":          {Rule{Keys, Cheap}, Rule{Keys, Logged}, WithV2},
-	"/v2/txn":          {Rule{Keys, Cheap}, Rule{Keys, Logged}, WithV2},
-	"/v2/self":         {Rule{Keys, Search}, Rule{Keys, Cheap}, WithV2},
-	"/v2/past/keys":    {Rule{Keys, Replay}, Rule{Keys, Cheap}, WithV2},
-	"/v2/machines":     {Rule{Public, Cheap}, Rule{Public, Cheap}, WithV2},
-	"/v2/stats/self":   {Rule{Public, Cheap}, Rule{Public, Cheap}, WithV2},
-	"/v2/stats/leader": {Rule{Public, Cheap}, Rule{Public, Cheap}, WithV2},
-	"/v2/stats/store":  {Rule{Public, Cheap}, Rule{Public, Cheap}, WithV2},
-
-	"/v2/auth/enable": {Rule{Public, Cheap}, Rule{Users, Logged}, WithV2Users},
-	"/v2/auth/users":  {Rule{Users, List}, Rule{Users, Logged}, WithV2Users},
-	"/v2/auth/roles":  {Rule{Users, List}, Rule{Users, Logged}, WithV2Users},
-
-	"/v2/tokens":       {Rule{Server, List}, Rule{Server, Logged}, Always},
-	"/v2/certificates": {Rule{Server, List}, Rule{Server, Logged}, Always},
-
-	"/v2/members":           {Rule{Public, Cheap}, Rule{Server, Logged}, Always},
-	"/v2/history":           {Rule{Server, Query}, Rule{Server, Cheap}, Always},
-	"/v2/top":               {Rule{Server, Query}, Rule{Server, Cheap}, Always},
-	"/v2/migration":         {Rule{Server, Survey}, Rule{Server, Survey}, Always},
-	"/v2/past":              {Rule{Public, Moment}, Rule{Public, Cheap}, Always},
-	"/v2/shares":            {Rule{Server, Cheap}, Rule{Server, Logged}, Always},
-	"/v2/snapshot":          {Rule{Server, Backup}, Rule{Server, Cheap}, Always},
-	"/v2/stats/directories": {Rule{Server, Report}, Rule{Server, Cheap}, Always},
-
-	"/health":           {Rule{Public, Logged}, Rule{Public, Cheap}, Always},
-	"/livez":            {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
-	"/readyz":           {Rule{Public, Logged}, Rule{Public, Cheap}, Always},
-	"/version":          {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
-	"/openapi.yaml":     {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
-	"/metrics":          {Rule{Public, Report}, Rule{Public, Report}, Always},
-	"/ui":               {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
-	"/config/local/log": {Rule{Public, Cheap}, Rule{Public, Cheap}, Always},
-	"/debug/vars":       {Rule{Public, Report}, Rule{Public, Cheap}, Always},
-	"/debug/pprof":      {Rule{Public, Profile}, Rule{Public, Profile}, Always},
-}
 
 // ClassOf returns the class of a gRPC call. The request is nil for a stream.
 func ClassOf(method string, request any) Class {

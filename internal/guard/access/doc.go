@@ -5,7 +5,7 @@
 // any work for a request. The roles of an API are still matched against its keys by that API.
 //
 //	rule.go      the classes, and whom each admits
-//	classes.go   the class and the cost of every route and RPC
+//	classes.go   the rules that a route has, and the class and the cost of every RPC
 //	costs.go     the costs, and how many requests of each work and wait at a time
 //	guard.go     a member's Guard, which applies the rule to its current state
 //	admission.go deciding again when the rules change before a request is carried out

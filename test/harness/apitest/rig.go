@@ -13,6 +13,7 @@ import (
 
 	"pando/auth"
 	"pando/httpapi"
+	"pando/internal/guard/access"
 	"pando/store"
 )
 
@@ -106,4 +107,12 @@ func Heap() int64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
+}
+
+// Routes returns the rules of every route of the client port, by path.
+func Routes(t testing.TB) map[string]access.Route {
+	type table interface {
+		Rules() map[string]access.Route
+	}
+	return httpapi.New(NewMember(t, store.Options{}), httpapi.Options{}).(table).Rules()
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/internal/guard/access"
+	"pando/test/harness/apitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"
 )
@@ -107,11 +109,9 @@ var dearest = map[string][]string{
 func TestEveryRouteUnderLoad(t *testing.T) {
 	leader, follower := scarceCluster(t)
 	leader.want(201, root2, "PUT /v2/keys/app/k")
-	for _, pattern := range access.Patterns() {
-		route, login := access.RouteOf(pattern), stranger
-		if route.Read.Cost == 0 || route.Change.Cost == 0 {
-			t.Errorf("%s has no cost", pattern)
-		}
+	routes := apitest.Routes(t)
+	for _, pattern := range slices.Sorted(maps.Keys(routes)) {
+		route, login := routes[pattern], stranger
 		if route.Read.Class != access.Public && route.Read.Class != access.Keys {
 			login = root2
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	guard "pando/internal/guard/access"
+	"pando/test/harness/apitest"
 	"pando/test/harness/server"
 )
 
@@ -182,17 +183,20 @@ func (r keyRequest) forbidden() []string {
 }
 
 // keyRoutes returns the HTTP routes that leave the check of rights to their handlers.
-func keyRoutes() []string {
-	return slices.DeleteFunc(guard.Patterns(), func(route string) bool {
-		rules := guard.RouteOf(route)
-		return rules.Read.Class != guard.Keys && rules.Change.Class != guard.Keys
-	})
+func keyRoutes(t *testing.T) (paths []string) {
+	for path, rules := range apitest.Routes(t) {
+		if rules.Read.Class == guard.Keys || rules.Change.Class == guard.Keys {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return paths
 }
 
 func TestTheTableHasEveryRouteAndMethod(t *testing.T) {
 	t.Parallel()
 	g := start(t, server.Options{}, "--self")
-	for _, route := range keyRoutes() {
+	for _, route := range keyRoutes(t) {
 		for _, method := range []string{"GET", "HEAD", "PUT", "POST", "DELETE", "PATCH"} {
 			request := method + " " + route
 			if !slices.ContainsFunc(requestsV2, func(r keyRequest) bool { return strings.HasPrefix(r.text, request) }) {
