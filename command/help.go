@@ -80,6 +80,6 @@ func (p *program) usage() {
 
 Commands:
 `)
-	tasks.Summarize(p.out)
+	tasks.Summarize(p.out, allCommands)
 	fmt.Fprint(p.out, "\n'pando help commands' says what each does; 'pando help COMMAND' explains one.\n\n")
 }

@@ -41,11 +41,39 @@ func TestShortHelp(t *testing.T) {
 // TestEachCommandHasATask: a command without one would be missing from the help, and so from the tests
 // that walk it.
 func TestEachCommandHasATask(t *testing.T) {
-	var want []string
-	allCommands(func(name, _, _ string) { want = append(want, strings.Fields(name)[0]) })
-	slices.Sort(want)
-	want = slices.Compact(want)
-	if got := slices.Sorted(slices.Values(tasks.Words())); !slices.Equal(got, want) {
-		t.Errorf("package tasks has\n%q\nand the commands are\n%q", got, want)
+	var list strings.Builder
+	tasks.List(&list, allCommands)
+	var words []string
+	allCommands(func(name, _, _ string) {
+		words = append(words, strings.Fields(name)[0])
+		if n := strings.Count(list.String(), "\n  "+name+" "); n != 1 {
+			t.Errorf("%s is listed %d times", name, n)
+		}
+	})
+	for _, word := range tasks.Words() {
+		if !slices.Contains(words, word) {
+			t.Errorf("package tasks names %s, which is no command", word)
+		}
+	}
+	for _, c := range commands() {
+		if !slices.Contains(tasks.Words(), c.name) {
+			t.Errorf("package tasks does not name %s, so no shell completes it", c.name)
+		}
+	}
+}
+
+func TestANewCommandIsListedWithItsNeighbour(t *testing.T) {
+	table := func(show func(name, args, about string)) {
+		for _, name := range []string{"lock", "barrier wait", "barrier open", "get"} {
+			show(name, "", "")
+		}
+	}
+	var help strings.Builder
+	tasks.Summarize(&help, table)
+	tasks.List(&help, table)
+	for _, want := range []string{`exec-watch, barrier\n`, `programs:\s+lock\s+barrier wait\s+barrier open\s+Run`} {
+		if !regexp.MustCompile(want).MatchString(help.String()) {
+			t.Errorf("no %q in:\n%s", want, &help)
+		}
 	}
 }

@@ -5,11 +5,18 @@ package tasks
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
-// all has the first word of each command, the everyday ones first.
-var all = []struct{ heading, words string }{
+// task is a heading, and the first words of its commands.
+type task struct{ heading, words string }
+
+// Commands calls show for each command, in the order of their table.
+type Commands func(show func(name, args, about string))
+
+// all puts the everyday commands first. A command of the client need not be named here: see arrange.
+var all = []task{
 	{"Read and write keys", "get set ls rm watch edit cp mv mk update"},
 	{"Work on directories", "tree du mkdir rmdir setdir updatedir prune"},
 	{"Check a cluster", "status cluster-health health top history bench"},
@@ -22,7 +29,7 @@ var all = []struct{ heading, words string }{
 	{"About this program", "help version completion"},
 }
 
-// Words returns the first word of each command.
+// Words returns the first words that are named above. They include all commands of the server.
 func Words() (words []string) {
 	for _, task := range all {
 		words = append(words, strings.Fields(task.words)...)
@@ -30,22 +37,38 @@ func Words() (words []string) {
 	return words
 }
 
+// arrange returns the tasks with every command. A command that no task names joins the task of the
+// command before it.
+func arrange(each Commands) []task {
+	tasks, current := slices.Clone(all), 0
+	each(func(name, _, _ string) {
+		first, _, _ := strings.Cut(name, " ")
+		i := slices.IndexFunc(tasks, func(t task) bool { return slices.Contains(strings.Fields(t.words), first) })
+		if i >= 0 {
+			current = i
+		} else {
+			tasks[current].words += " " + first
+		}
+	})
+	return tasks
+}
+
 // Summarize prints a line for each task.
-func Summarize(to io.Writer) {
-	for _, task := range all {
+func Summarize(to io.Writer, each Commands) {
+	for _, task := range arrange(each) {
 		fmt.Fprintf(to, "  %-22s %s\n", task.heading, strings.ReplaceAll(task.words, " ", ", "))
 	}
 }
 
-// List prints a line for each command that each passes to show, under the heading of its task.
-func List(to io.Writer, each func(show func(name, args, about string))) {
+// List prints a line for each command, under the heading of its task.
+func List(to io.Writer, each Commands) {
 	lines := map[string]string{}
 	each(func(name, _, about string) {
 		first, _, _ := strings.Cut(name, " ")
 		lines[first] += fmt.Sprintf("  %-16s %s\n", name, about)
 	})
 	fmt.Fprintln(to, "usage: pando [flags] COMMAND [flags] ...")
-	for _, task := range all {
+	for _, task := range arrange(each) {
 		fmt.Fprintf(to, "\n%s:\n", task.heading)
 		for word := range strings.FieldsSeq(task.words) {
 			fmt.Fprint(to, lines[word])
