@@ -2,9 +2,8 @@ package parse
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -13,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf16"
 	"unicode/utf8"
 	"unsafe"
 
@@ -57,12 +55,23 @@ type Transaction struct {
 }
 
 // Txn reads up to most operations. All TTLs count from now.
-func Txn(text string, most int, now time.Time) (b Transaction, err error) {
+func Txn(text string, most int, now time.Time) (Transaction, error) {
 	text = strings.TrimPrefix(text, "\uFEFF")
 	data := unsafe.Slice(unsafe.StringData(text), len(text)) // only read
-	if err := checkJSON(data); err != nil {
-		return b, err
+	if !utf8.Valid(data) {
+		return Transaction{}, invalidForm("the body is not UTF-8, as JSON has to be" + otherBytes)
 	}
+	if err := checkEscapedStrings(data); err != nil {
+		return Transaction{}, cmp.Or(syntaxError(data), err)
+	}
+	b, err := readOps(data, most, now)
+	if err != nil {
+		return b, cmp.Or(syntaxError(data), err)
+	}
+	return b, nil
+}
+
+func readOps(data []byte, most int, now time.Time) (b Transaction, err error) {
 	in := jsoniter.ConfigDefault.BorrowIterator(data)
 	defer jsoniter.ConfigDefault.ReturnIterator(in)
 	const want = `the body has to be {"ops":[...]} with at least one operation`
@@ -73,7 +82,7 @@ func Txn(text string, most int, now time.Time) (b Transaction, err error) {
 			return false
 		}
 		seen = true
-		expected := min(most, strings.Count(text, `"method"`))
+		expected := min(most, bytes.Count(data, []byte(`"method"`)))
 		b.Ops, b.Slashes = make(txn.Ops, 0, expected), make([]bool, 0, expected)
 		return in.ReadArrayCB(func(in *jsoniter.Iterator) bool {
 			if len(b.Ops) == most {
@@ -84,7 +93,7 @@ func Txn(text string, most int, now time.Time) (b Transaction, err error) {
 			return err == nil
 		})
 	})
-	if err == nil && (len(b.Ops) == 0 || in.Error != nil) {
+	if err == nil && (len(b.Ops) == 0 || in.Error != nil || !atEnd(in)) {
 		err = wire.InvalidField(want)
 	}
 	return b, err
@@ -103,45 +112,6 @@ func (b *Transaction) CheckKeys(longest int) (elements int, _ error) {
 		}
 	}
 	return elements, nil
-}
-
-// checkJSON refuses what json-iterator would let pass, or change in silence.
-func checkJSON(data []byte) error {
-	const advice = "; key64 and value64 take other bytes"
-	if !utf8.Valid(data) {
-		return invalidForm("the body is not UTF-8, as JSON has to be" + advice)
-	}
-	if !json.Valid(data) {
-		cause := "the body is not JSON"
-		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(struct{}))); ok {
-			cause += fmt.Sprintf(": %v, at byte %d", syntax, syntax.Offset)
-		}
-		return invalidForm(cause)
-	}
-	if hasLoneSurrogate(data) {
-		return invalidForm("the body has half of a UTF-16 surrogate pair" + advice)
-	}
-	return nil
-}
-
-// hasLoneSurrogate looks at the escapes of valid JSON.
-func hasLoneSurrogate(data []byte) bool {
-	next := func() rune { // takes an escape off data
-		if data[0] != '\\' || data[1] != 'u' {
-			data = data[min(2, len(data)):]
-			return 0
-		}
-		unit, _ := strconv.ParseUint(string(data[2:6]), 16, 16) // four hex digits
-		data = data[6:]
-		return rune(unit)
-	}
-	for i := bytes.IndexByte(data, '\\'); i >= 0; i = bytes.IndexByte(data, '\\') {
-		data = data[i:]
-		if first := next(); utf16.IsSurrogate(first) && utf16.DecodeRune(first, next()) == utf8.RuneError {
-			return true
-		}
-	}
-	return false
 }
 
 // opField is a field of an operation, with the text that a form would have.
@@ -195,7 +165,11 @@ func readField(in *jsoniter.Iterator, name string) (opField, error) {
 	case inBase64 || name == "key" || name == "prevTag":
 		return opField{}, wire.InvalidField("%q has to be a string", name)
 	case kind == jsoniter.NumberValue:
-		return opField{name, string(in.ReadNumber())}, nil
+		number := string(in.ReadNumber()) // any series of digits, signs, points and exponents
+		if !isNumber(number) {
+			return opField{}, invalidForm(notJSON)
+		}
+		return opField{name, number}, nil
 	case kind == jsoniter.BoolValue:
 		return opField{name, strconv.FormatBool(in.ReadBool())}, nil
 	}
