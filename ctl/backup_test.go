@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/server"
 )
 
@@ -14,7 +15,7 @@ func TestBackupSaysWhyItsDownloadFailed(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	sending := func(respond func(http.ResponseWriter)) string {
-		return intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+		return clitest.Intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
 			if r.URL.Path != "/v2/snapshot" {
 				return false
 			}
@@ -28,10 +29,10 @@ func TestBackupSaysWhyItsDownloadFailed(t *testing.T) {
 		io.WriteString(w, whole[:100])
 	})
 	for _, to := range []string{"-", filepath.Join(t.TempDir(), "b.snap")} {
-		says(t, 1, at(cut, "backup "+to), "the connection was lost after 100 of")
+		clitest.Says(t, 1, clitest.At(cut, "backup "+to), "the connection was lost after 100 of")
 	}
 	busy := sending(func(w http.ResponseWriter) {
 		http.Error(w, `{"message":"etcdserver: too many requests"}`, http.StatusServiceUnavailable)
 	})
-	says(t, 2, at(busy, "backup -"), "Try again later")
+	clitest.Says(t, 2, clitest.At(busy, "backup -"), "Try again later")
 }

@@ -2,9 +2,6 @@ package ctl_test
 
 import (
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -12,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/managed"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -22,23 +20,11 @@ func TestGetWaitOnASecureMember(t *testing.T) {
 	t.Parallel()
 	m := managed.Start(t, 1)[0]
 	ca := filepath.Join(m.CertificateDir(), "ca.crt")
-	says(t, 2, at(m.Endpoint, "get --wait /x --ca-file "+ca), "--cert-file")
+	clitest.Says(t, 2, clitest.At(m.Endpoint, "get --wait /x --ca-file "+ca), "--cert-file")
 
-	cmd := exec.Command(server.Build(t), at(m.Endpoint, "get --wait /x")...)
+	cmd := exec.Command(server.Build(t), clitest.At(m.Endpoint, "get --wait /x")...)
 	cmd.Env = []string{"PANDO_CA_FILE=" + ca}
 	server.LaunchCommand(t, "get", cmd).AwaitLog(t, "PANDO_CA_FILE is a setting of the server")
-}
-
-// intercepting is a proxy that first offers each request to a function, which may answer it.
-func intercepting(t *testing.T, s *server.Server, answer func(http.ResponseWriter, *http.Request) bool) string {
-	to, _ := url.Parse(s.Endpoint)
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !answer(w, r) {
-			httputil.NewSingleHostReverseProxy(to).ServeHTTP(w, r)
-		}
-	}))
-	t.Cleanup(proxy.Close)
-	return proxy.URL
 }
 
 func TestGetWaitOnAServerThatCannotWait(t *testing.T) {
@@ -46,7 +32,7 @@ func TestGetWaitOnAServerThatCannotWait(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	var asked atomic.Bool
-	old := intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+	old := clitest.Intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
 		raw := strings.HasPrefix(r.URL.Path, "/v2/raw")
 		if raw {
 			asked.Store(true)
@@ -54,15 +40,15 @@ func TestGetWaitOnAServerThatCannotWait(t *testing.T) {
 		}
 		return raw
 	})
-	get := launch(t, at(old, "get --wait /x")...)
+	get := clitest.Launch(t, clitest.At(old, "get --wait /x")...)
 	server.Until(t, "the command tries to wait", asked.Load)
-	run(t, s, "set /x arrived")
+	clitest.Run(t, s, "set /x arrived")
 	get.AwaitLog(t, "arrived")
 
 	limit := 100 * time.Millisecond
 	server.Until(t, "a timeout names the missing key", func() bool {
 		limit *= 2 // until the server answers in time
-		_, said, _ := try(t, s.Endpoint, "get --wait /none --total-timeout "+limit.String())
+		_, said, _ := clitest.Try(t, s.Endpoint, "get --wait /none --total-timeout "+limit.String())
 		return strings.Contains(said, "/none: the key does not exist") && !strings.Contains(said, "cluster-health")
 	})
 }

@@ -5,22 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
-
-// says runs the client, which has to end with a status and print all these texts.
-func says(t *testing.T, status int, args []string, texts ...string) {
-	t.Helper()
-	out, got := server.TryPando(t, args...)
-	for _, text := range texts {
-		if got != status || !strings.Contains(out, text) {
-			t.Fatalf("pando %s: status %d\n%swant status %d and %q", args, got, out, status, text)
-		}
-	}
-}
 
 func TestHealthNamesAlarm(t *testing.T) {
 	t.Parallel()
@@ -30,9 +20,9 @@ func TestHealthNamesAlarm(t *testing.T) {
 		_, _ = c.Put(t.Context(), "k", strings.Repeat("x", 20000)) // refused in the end
 		return server.Do(t, s.Endpoint, "GET", "/health").Status != 200
 	})
-	says(t, 1, []string{"health", "--listen-client-urls", s.Endpoint, "--advertise-client-urls", s.Endpoint}, "ALARM NOSPACE")
-	says(t, 1, []string{"health", "--timeout=1m", "--endpoints", s.Endpoint}, "ALARM NOSPACE")
-	says(t, 5, []string{"cluster-health", "--timeout=1m", "--endpoints", s.Endpoint}, "(ALARM NOSPACE) name=default", "cluster is unhealthy")
+	clitest.Says(t, 1, []string{"health", "--listen-client-urls", s.Endpoint, "--advertise-client-urls", s.Endpoint}, "ALARM NOSPACE")
+	clitest.Says(t, 1, []string{"health", "--timeout=1m", "--endpoints", s.Endpoint}, "ALARM NOSPACE")
+	clitest.Says(t, 5, []string{"cluster-health", "--timeout=1m", "--endpoints", s.Endpoint}, "(ALARM NOSPACE) name=default", "cluster is unhealthy")
 }
 
 func TestListWithoutQuorum(t *testing.T) {
@@ -42,7 +32,7 @@ func TestListWithoutQuorum(t *testing.T) {
 	left := c.AwaitLeader()
 	c.Without(left)[0].Kill()
 	server.Until(t, "no leader", func() bool { return server.Do(t, left.Endpoint, "GET", "/v2/members/leader").Status != 200 })
-	says(t, 1, []string{"member", "list", "--timeout=1m", "--total-timeout=0", "--endpoints", left.Endpoint},
+	clitest.Says(t, 1, []string{"member", "list", "--timeout=1m", "--total-timeout=0", "--endpoints", left.Endpoint},
 		"isLeader=false", "Only 1 of 2 members can be reached, and the cluster needs 2",
 		"Missing: "+c.Without(left)[0].Name, "--force-new-cluster")
 }
@@ -51,6 +41,6 @@ func TestAServerWithTLSIsExplained(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewTLSServer(nil)
 	defer s.Close()
-	says(t, 1, at(s.Listener.Addr().String(), "member list"), "pando env")
-	says(t, 2, at(s.Listener.Addr().String(), "get --v3 /a"), "pando env")
+	clitest.Says(t, 1, clitest.At(s.Listener.Addr().String(), "member list"), "pando env")
+	clitest.Says(t, 2, clitest.At(s.Listener.Addr().String(), "get --v3 /a"), "pando env")
 }

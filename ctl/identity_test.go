@@ -12,6 +12,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/internal/endpoint/identity"
+	"pando/test/harness/clitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -29,10 +30,6 @@ func twins(t *testing.T) (local, remote *server.Server, peer string) {
 	return local, remote, "http://" + peer
 }
 
-func at(endpoint, line string) []string {
-	return append([]string{"--timeout=1m", "--total-timeout=0", "--endpoints", endpoint}, strings.Fields(line)...)
-}
-
 func startProxy(t *testing.T, peer string) *server.Server {
 	o := server.Proxy("a=" + peer)
 	o.Client = server.FreeAddr(t)
@@ -46,27 +43,27 @@ func TestTheNamedServerIsUsed(t *testing.T) {
 	t.Parallel()
 	local, remote, peer := twins(t)
 	for _, api := range []string{"", "--v3 "} {
-		run(t, local, api+"set /app/k local")
-		run(t, remote, api+"set /app/k remote", api+"rm -r /app")
-		says(t, 0, at(local.Endpoint, api+"get /app/k"), "local")
+		clitest.Run(t, local, api+"set /app/k local")
+		clitest.Run(t, remote, api+"set /app/k remote", api+"rm -r /app")
+		clitest.Says(t, 0, clitest.At(local.Endpoint, api+"get /app/k"), "local")
 
 		mirror := api + "mirror --once " + local.Endpoint + "/app "
-		says(t, 0, at(local.Endpoint, mirror+remote.Endpoint+"/app"), "1 created")
-		says(t, 0, at(local.Endpoint, mirror+remote.Endpoint+"/app"), "0 created")
+		clitest.Says(t, 0, clitest.At(local.Endpoint, mirror+remote.Endpoint+"/app"), "1 created")
+		clitest.Says(t, 0, clitest.At(local.Endpoint, mirror+remote.Endpoint+"/app"), "0 created")
 		alias := strings.Replace(local.Endpoint, "127.0.0.1", "localhost", 1)
-		says(t, 1, at(local.Endpoint, mirror+alias+"/app/copy"), "the same cluster")
+		clitest.Says(t, 1, clitest.At(local.Endpoint, mirror+alias+"/app/copy"), "the same cluster")
 	}
-	says(t, 5, at(remote.Endpoint, "cluster-health"), "another server answers there")
-	run(t, remote, "set /only-remote/k 1")
-	says(t, 0, at(remote.Endpoint, "share"), "/only-remote")
+	clitest.Says(t, 5, clitest.At(remote.Endpoint, "cluster-health"), "another server answers there")
+	clitest.Run(t, remote, "set /only-remote/k 1")
+	clitest.Says(t, 0, clitest.At(remote.Endpoint, "share"), "/only-remote")
 	startProxy(t, peer).AwaitLog(t, "advertises only loopback URLs")
 
-	c := clientOf(t, remote)
+	c := clitest.ClientOf(t, remote)
 	if aside, err := c.Sync(t.Context()); err != nil || len(aside) != 1 {
 		t.Fatal(aside, err)
 	}
 	remote.Kill()
-	if keys, err := below(t, c, "/app"); err == nil {
+	if keys, err := clitest.Below(t, c, "/app"); err == nil {
 		t.Errorf("the client has gone on with the local server: %v", keys)
 	}
 }
@@ -91,10 +88,10 @@ func TestMirrorThroughReverseProxies(t *testing.T) {
 		return p.Listener.Addr().String()
 	}
 	a, b, _ := twins(t)
-	run(t, a, "set /app/k 1")
+	clitest.Run(t, a, "set /app/k 1")
 	mirror := "-u root:A mirror --once http://" + front(a, "A") + "/app http://root:B@"
-	says(t, 0, at(a.Endpoint, mirror+front(b, "B")+"/app"), "1 created")
-	says(t, 1, at(a.Endpoint, mirror+front(a, "B")+"/app"), "the same cluster")
+	clitest.Says(t, 0, clitest.At(a.Endpoint, mirror+front(b, "B")+"/app"), "1 created")
+	clitest.Says(t, 1, clitest.At(a.Endpoint, mirror+front(a, "B")+"/app"), "the same cluster")
 }
 
 func TestAnotherClusterAtAMembersAddress(t *testing.T) {
@@ -104,16 +101,16 @@ func TestAnotherClusterAtAMembersAddress(t *testing.T) {
 	named := c.AwaitLeader()
 	gone, left := c.Without(named)[0], c.Without(named)[1]
 	for _, api := range []string{"", "--v3 "} {
-		says(t, 0, at(named.Endpoint, api+"set /app/k ours"), "ours")
-		says(t, 1, at(named.Endpoint, api+"mirror --once "+named.Endpoint+"/app "+left.Endpoint+"/app"), "the same cluster")
+		clitest.Says(t, 0, clitest.At(named.Endpoint, api+"set /app/k ours"), "ours")
+		clitest.Says(t, 1, clitest.At(named.Endpoint, api+"mirror --once "+named.Endpoint+"/app "+left.Endpoint+"/app"), "the same cluster")
 	}
 	c.SameTree(c.Members()...)
 	gone.Kill()
 	stranger := server.Start(t, server.Options{Client: strings.TrimPrefix(gone.Endpoint, "http://")})
-	run(t, stranger, "set /app/k theirs", "--v3 set /app/k theirs")
-	says(t, 5, at(named.Endpoint, "cluster-health"), "it belongs to cluster", "cluster is degraded")
+	clitest.Run(t, stranger, "set /app/k theirs", "--v3 set /app/k theirs")
+	clitest.Says(t, 5, clitest.At(named.Endpoint, "cluster-health"), "it belongs to cluster", "cluster is degraded")
 
-	v2 := &keyspace.V2{Client: clientOf(t, named.Process())}
+	v2 := &keyspace.V2{Client: clitest.ClientOf(t, named.Process())}
 	v3, err := keyspace.NewV3(v2.Config(), func(string) {})
 	if err != nil {
 		t.Fatal(err)
@@ -147,14 +144,14 @@ func TestAnotherMemberAtAMembersAddress(t *testing.T) {
 	m.Kill()
 	m.Launch("--advertise-client-urls", leader.Endpoint)
 	server.Until(t, "the new URL", func() bool {
-		list, _, _ := try(t, leader.Endpoint, "member list")
+		list, _, _ := clitest.Try(t, leader.Endpoint, "member list")
 		return strings.Count(list, "="+leader.Endpoint+" ") == 2
 	})
 	m.Kill()
-	says(t, 5, at(leader.Endpoint, "cluster-health"), "another server answers there: member "+leader.ID(leader))
+	clitest.Says(t, 5, clitest.At(leader.Endpoint, "cluster-health"), "another server answers there: member "+leader.ID(leader))
 
 	third := c.Without(leader, m)[0]
-	says(t, 0, at(leader.Endpoint, "member update "+m.ID(leader)+" http://"+third.PeerAddress()), "Updated")
+	clitest.Says(t, 0, clitest.At(leader.Endpoint, "member update "+m.ID(leader)+" http://"+third.PeerAddress()), "Updated")
 	r, err := leader.Request(server.Patience, "GET", "/ui/cluster.json", "")
 	if err != nil || !strings.Contains(string(r.Body), `"status":null`) {
 		t.Errorf("the page shows a status of the stopped member: %v, %v", r, err)
@@ -169,7 +166,7 @@ func TestAProxySendsNothingToAnotherCluster(t *testing.T) {
 	})
 	p := startProxy(t, "http://"+peer)
 	for _, api := range []string{"", "--v3 "} {
-		if _, _, err := try(t, p.Endpoint, api+"--no-sync set /k 1"); err == nil {
+		if _, _, err := clitest.Try(t, p.Endpoint, api+"--no-sync set /k 1"); err == nil {
 			t.Errorf("%sset was passed on", api)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -22,7 +23,7 @@ func TestTypingDoesNotCountAgainstTheTimeout(t *testing.T) {
 	keyboard, terminal := shell.Terminal(t)
 	defer terminal.Close()
 	for limit := time.Second / 2; ; limit *= 2 { // a busy machine needs more for the request itself
-		cmd := exec.Command(server.Build(t), at(s.Endpoint, "-u root ls --total-timeout "+limit.String())...)
+		cmd := exec.Command(server.Build(t), clitest.At(s.Endpoint, "-u root ls --total-timeout "+limit.String())...)
 		cmd.Stdin = terminal
 		ls := server.LaunchCommand(t, "ls", cmd)
 		ls.AwaitLog(t, "Password: ")
@@ -46,7 +47,7 @@ func TestCtrlCEndsAPrompt(t *testing.T) {
 		must.Succeed(t, err)
 		return state.Lflag&unix.ECHO != 0
 	}
-	cmd := exec.Command(server.Build(t), at(server.FreeAddr(t), "-u root ls")...)
+	cmd := exec.Command(server.Build(t), clitest.At(server.FreeAddr(t), "-u root ls")...)
 	cmd.Stdin = terminal
 	ls := server.LaunchCommand(t, "ls", cmd)
 	server.Until(t, "the password is hidden", func() bool { return !echoes() })

@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"pando/client"
+	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -145,7 +146,7 @@ func TestLockedJobEndsBeforeTheNextHolder(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	rival := clientOf(t, s)
+	rival := clitest.ClientOf(t, s)
 	reader, broken, err := os.Pipe()
 	must.Succeed(t, err, reader.Close())
 	t.Cleanup(func() { broken.Close() })

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/clitest"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
@@ -24,7 +25,7 @@ import (
 // TestSignals: a command that is told to stop ends by that signal and leaves nothing behind.
 func TestSignals(t *testing.T) {
 	s := server.Start(t, server.Options{})
-	c := clientOf(t, s)
+	c := clitest.ClientOf(t, s)
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		lock := exec.Command(server.Build(t), "--endpoints", s.Endpoint, "lock", "--ttl", "600", "held", "--", "sleep", "60")
 		if err := lock.Start(); err != nil {
@@ -181,7 +182,7 @@ func (c interruption) run(t *testing.T, timer *timing.Timer) error {
 	if err = errors.Join(err, endBy(cmd, syscall.SIGTERM)); err != nil {
 		return err
 	}
-	if left, err := below(t, clientOf(t, s), c.dir); err != nil || len(left) > 0 {
+	if left, err := clitest.Below(t, clitest.ClientOf(t, s), c.dir); err != nil || len(left) > 0 {
 		return fmt.Errorf("left behind: %v, %v", left, err)
 	}
 	return nil

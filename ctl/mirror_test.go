@@ -6,56 +6,25 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
 	"pando/client"
+	"pando/test/harness/clitest"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
-
-func clientOf(t *testing.T, s *server.Server) *client.Client {
-	t.Helper()
-	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
-// restartable is a server that comes back at the same addresses.
-func restartable(t *testing.T) (s *server.Server, again func() *server.Server) {
-	o := server.Options{Client: server.FreeAddr(t), Peer: server.FreeAddr(t)}
-	s = server.Start(t, o)
-	o.Dir = s.Dir
-	return s, func() *server.Server { return server.Start(t, o) }
-}
-
-func below(t *testing.T, c *client.Client, dir string) (map[string]string, error) {
-	r, err := c.Get(t.Context(), dir, client.GetOptions{Recursive: true, Quorum: true})
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]string{}
-	r.Node.Walk(func(n *client.Node) {
-		if !n.Dir {
-			all[strings.TrimPrefix(n.Key, dir)] = n.Value
-		}
-	})
-	return all, nil
-}
 
 // TestMirror: random writes while either side is killed and comes back. In the end both are the same, a key that is refreshed
 // at the source has not gone at the destination, and Ctrl-C is success.
 func TestMirror(t *testing.T) {
 	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
-	from, fromAgain := restartable(t)
-	to, toAgain := restartable(t)
-	source := clientOf(t, from)
-	destination := clientOf(t, to)
+	from, fromAgain := clitest.Restartable(t)
+	to, toAgain := clitest.Restartable(t)
+	source := clitest.ClientOf(t, from)
+	destination := clitest.ClientOf(t, to)
 	write := func() {
 		key := fmt.Sprintf("/a/%d/%d", random.IntN(4), random.IntN(4))
 		var err error
@@ -74,10 +43,10 @@ func TestMirror(t *testing.T) {
 	if _, err := source.Set(t.Context(), "/a/lease", "held", client.SetOptions{TTL: time.Hour}); err != nil {
 		t.Fatal(err)
 	}
-	mirror := launch(t, "mirror", "--prune", from.Endpoint+"/a", to.Endpoint+"/b")
+	mirror := clitest.Launch(t, "mirror", "--prune", from.Endpoint+"/a", to.Endpoint+"/b")
 	same := func() error {
-		want, err := below(t, source, "/a")
-		got, gotErr := below(t, destination, "/b")
+		want, err := clitest.Below(t, source, "/a")
+		got, gotErr := clitest.Below(t, destination, "/b")
 		if err = errors.Join(err, gotErr); err == nil && !maps.Equal(want, got) {
 			err = fmt.Errorf("the source has %v, the destination %v", want, got)
 		}
@@ -95,7 +64,7 @@ func TestMirror(t *testing.T) {
 	}
 	toAgain()
 	server.Await(t, "both are the same after restarts", server.Patience, same)
-	if all, err := below(t, destination, "/b"); err != nil || all["/lease"] != "held" {
+	if all, err := clitest.Below(t, destination, "/b"); err != nil || all["/lease"] != "held" {
 		t.Errorf("the lease is %q, %v", all["/lease"], err)
 	}
 	timing.Outrun(t, 2*time.Second, func(ttl *timing.Timer) error { return staysRefreshed(t, source, destination, ttl) })

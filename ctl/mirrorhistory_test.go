@@ -13,6 +13,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
@@ -31,11 +32,11 @@ type mirrored struct {
 func startMirrored(t *testing.T, v3, prune bool, lines ...string) mirrored {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	run(t, s, lines...)
-	mirror := launch(t, "mirror", fmt.Sprint("--v3=", v3), fmt.Sprint("--prune=", prune),
+	clitest.Run(t, s, lines...)
+	mirror := clitest.Launch(t, "mirror", fmt.Sprint("--v3=", v3), fmt.Sprint("--prune=", prune),
 		s.Endpoint+"/top/from", s.Endpoint+"/to")
 	mirror.AwaitLog(t, " created")
-	return mirrored{t, spaceOf(t, s, v3, ""), s, mirror}
+	return mirrored{t, clitest.SpaceOf(t, s, v3, ""), s, mirror}
 }
 
 // contents describes each node in dir. A missing directory equals an empty directory.
@@ -108,7 +109,7 @@ func TestMirrorConvergesAfterAnyHistory(t *testing.T) {
 			}
 			for range 40 {
 				burst()
-				miss(m.mirror, burst)
+				clitest.Miss(m.mirror, burst)
 				m.converges()
 			}
 		})
@@ -117,9 +118,9 @@ func TestMirrorConvergesAfterAnyHistory(t *testing.T) {
 
 func TestMirrorFollowsTheExpiryOfADirectoryAbove(t *testing.T) {
 	m := startMirrored(t, false, true, "set /top/from/old 1")
-	run(t, m.server, "updatedir --ttl 1 /top")
+	clitest.Run(t, m.server, "updatedir --ttl 1 /top")
 	server.Until(t, "the copy is empty", func() bool { return len(m.contents("/to")) == 0 })
-	run(t, m.server, "ls /to", "set /top/from/new 1")
+	clitest.Run(t, m.server, "ls /to", "set /top/from/new 1")
 	m.converges()
 }
 
@@ -141,11 +142,11 @@ func TestMirrorKeepsKeysThatAreImportedAgain(t *testing.T) {
 func TestMirrorDoesNotRepeatAnEchoedRemoval(t *testing.T) {
 	m := startMirrored(t, false, true, "set /top/from/d/k 1")
 	var deployed uint64
-	miss(m.mirror, func() {
-		run(t, m.server, "rm -r /to/d", "set /to/d/k 2", "rm -r /top/from/d", "set /top/from/d/k 2")
+	clitest.Miss(m.mirror, func() {
+		clitest.Run(t, m.server, "rm -r /to/d", "set /to/d/k 2", "rm -r /top/from/d", "set /top/from/d/k 2")
 		deployed = m.indexOfCopy("/to/d/k")
 	})
-	run(t, m.server, "set /top/from/last 1")
+	clitest.Run(t, m.server, "set /top/from/last 1")
 	if m.indexOfCopy("/to/d/k") != deployed {
 		t.Error("the mirror has removed the new key")
 	}
@@ -153,9 +154,9 @@ func TestMirrorDoesNotRepeatAnEchoedRemoval(t *testing.T) {
 
 func TestMirrorRepeatsOrdinaryRemovalsWithoutComparing(t *testing.T) {
 	m := startMirrored(t, false, true, "set /top/from/a/k 1", "set /top/fr/k 1")
-	miss(m.mirror, func() { run(t, m.server, "rm -r /top/from/a", "rm -r /top/fr", "set /top/from/b/k 1") })
+	clitest.Miss(m.mirror, func() { clitest.Run(t, m.server, "rm -r /top/from/a", "rm -r /top/fr", "set /top/from/b/k 1") })
 	m.converges()
-	run(t, m.server, "rm -r /top/from/b")
+	clitest.Run(t, m.server, "rm -r /top/from/b")
 	m.converges()
 	if strings.Contains(m.mirror.Log(), "warning") {
 		t.Error(m.mirror.Log())
@@ -164,7 +165,7 @@ func TestMirrorRepeatsOrdinaryRemovalsWithoutComparing(t *testing.T) {
 
 func TestMirrorWithoutPruneKeepsADeletedSource(t *testing.T) {
 	m := startMirrored(t, false, false, "set /top/from/old 1")
-	run(t, m.server, "rm -r /top", "set /top/from/new 1")
+	clitest.Run(t, m.server, "rm -r /top", "set /top/from/new 1")
 	server.Until(t, "the copy has both keys", func() bool { return len(m.contents("/to")) == 2 })
 }
 
@@ -173,10 +174,10 @@ func TestMirrorRestoresADirectoryThatExpiredTooEarly(t *testing.T) {
 	m := startMirrored(t, false, false, "mkdir /top/from")
 	timing.Outrun(t, 2*time.Second, func(ttl *timing.Timer) (err error) {
 		const dir = "/top/from/d"
-		run(t, m.server, "set "+dir+"/k 1", fmt.Sprintf("updatedir --ttl %s %s", ttl.Length, dir))
+		clitest.Run(t, m.server, "set "+dir+"/k 1", fmt.Sprintf("updatedir --ttl %s %s", ttl.Length, dir))
 		m.converges()
-		miss(m.mirror, func() {
-			_, _, err = try(t, m.server.Endpoint, "updatedir --ttl 0 "+dir)
+		clitest.Miss(m.mirror, func() {
+			_, _, err = clitest.Try(t, m.server.Endpoint, "updatedir --ttl 0 "+dir)
 			server.Until(t, "the copy expires", func() bool { return len(m.contents("/to")) == 0 })
 		})
 		return err
@@ -187,10 +188,10 @@ func TestMirrorRestoresADirectoryThatExpiredTooEarly(t *testing.T) {
 // The directory comes back without an event of its own, and so must not keep the old TTL.
 func TestMirrorDropsTheTTLOfARecreatedDirectory(t *testing.T) {
 	m := startMirrored(t, false, false, "mkdir /top/from")
-	run(t, m.server, "mkdir --ttl 3 /top/from/d")
+	clitest.Run(t, m.server, "mkdir --ttl 3 /top/from/d")
 	m.converges()
 	_, err := m.space.Delete(t.Context(), "/top/from", client.DeleteOptions{Recursive: true})
 	must.Succeed(t, err)
-	run(t, m.server, "set /top/from/d/k 1")
+	clitest.Run(t, m.server, "set /top/from/d/k 1")
 	m.converges()
 }

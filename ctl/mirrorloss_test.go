@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -21,10 +22,10 @@ func startDisposable(t *testing.T) *disposable {
 
 // replace starts the server on a blank disk, and runs the lines before the mirror sees it.
 func (d *disposable) replace(t *testing.T, mirror *server.Server, lines ...string) {
-	miss(mirror, func() {
+	clitest.Miss(mirror, func() {
 		d.Kill()
 		d.Server = server.Start(t, d.options)
-		run(t, d.Server, lines...)
+		clitest.Run(t, d.Server, lines...)
 	})
 }
 
@@ -40,13 +41,13 @@ func TestMirrorWhenASideLosesItsData(t *testing.T) {
 				sets = append(sets, api+" set /c/"+name+" 1")
 			}
 			start := func() *server.Server {
-				run(t, from.Server, sets...)
-				mirror := launch(t, "mirror", api, "--prune", from.Endpoint+"/c", to.Endpoint+"/c")
+				clitest.Run(t, from.Server, sets...)
+				mirror := clitest.Launch(t, "mirror", api, "--prune", from.Endpoint+"/c", to.Endpoint+"/c")
 				mirror.AwaitLog(t, " created")
 				return mirror
 			}
 			holds := func(keys int) bool {
-				list, _, _ := try(t, to.Endpoint, api+" ls /c")
+				list, _, _ := clitest.Try(t, to.Endpoint, api+" ls /c")
 				return strings.Count(list, "\n") == keys
 			}
 
@@ -64,11 +65,11 @@ func TestMirrorWhenASideLosesItsData(t *testing.T) {
 			mirror.AwaitLog(t, "1 created")
 			from.replace(t, mirror)
 			mirror.AwaitLog(t, "the source is missing")
-			says(t, 4, []string{"mirror", api, "--once", "--prune", from.Endpoint, to.Endpoint}, "the source has no keys")
+			clitest.Says(t, 4, []string{"mirror", api, "--once", "--prune", from.Endpoint, to.Endpoint}, "the source has no keys")
 			if !holds(4) {
 				t.Error("the copy was pruned")
 			}
-			says(t, 0, []string{"mirror", api, "--once", "--prune", to.Endpoint + "/c", from.Endpoint}, "names no directory")
+			clitest.Says(t, 0, []string{"mirror", api, "--once", "--prune", to.Endpoint + "/c", from.Endpoint}, "names no directory")
 		})
 	}
 }
@@ -77,12 +78,12 @@ func TestMirrorOfTTLsAndDirectories(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	run(t, s, "mkdir --ttl 1h /a/dir", "set /a/key 1", "set --ttl 1h /b/key 1", "set /a/swap 1", "set /b/swap/x 1")
-	mirror := launch(t, "mirror", "--prune", s.Endpoint+"/a", s.Endpoint+"/b")
+	clitest.Run(t, s, "mkdir --ttl 1h /a/dir", "set /a/key 1", "set --ttl 1h /b/key 1", "set /a/swap 1", "set /b/swap/x 1")
+	mirror := clitest.Launch(t, "mirror", "--prune", s.Endpoint+"/a", s.Endpoint+"/b")
 	mirror.AwaitLog(t, "1 created, 2 changed, 1 removed")
-	run(t, s, "updatedir --ttl 0 /a/dir", "setdir /a/swap")
+	clitest.Run(t, s, "updatedir --ttl 0 /a/dir", "setdir /a/swap")
 	server.Until(t, "both sides are the same", func() bool {
-		_, said, err := try(t, s.Endpoint, "diff /a "+s.Endpoint+"/b")
+		_, said, err := clitest.Try(t, s.Endpoint, "diff /a "+s.Endpoint+"/b")
 		return err == nil && said == ""
 	})
 }
@@ -95,7 +96,7 @@ func TestMirrorKeepsWhatItMayNotRead(t *testing.T) {
 		"set /a 1", "set /a/x 1", "set /b/x 1", "user add root:pw", "user add dev:pw", "role add dev",
 		"role grant dev --path /a --read", "role grant dev --path /b* --rw", "user grant dev --roles dev", "auth enable",
 	} {
-		run(t, s, "--v3 "+line)
+		clitest.Run(t, s, "--v3 "+line)
 	}
-	says(t, 0, at(s.Endpoint, "--v3 -u dev:pw mirror --once --prune "+s.Endpoint+"/a "+s.Endpoint+"/b"), "0 removed")
+	clitest.Says(t, 0, clitest.At(s.Endpoint, "--v3 -u dev:pw mirror --once --prune "+s.Endpoint+"/a "+s.Endpoint+"/b"), "0 removed")
 }

@@ -27,6 +27,7 @@ import (
 	"pando/backup"
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
@@ -55,26 +56,13 @@ func startStage(t *testing.T, m mishap) (s stage) {
 		s.blank = server.Start(t, o)
 	}
 	for _, v3 := range []bool{false, true} {
-		a := spaceOf(t, s.server, v3, "root").Accounts()
+		a := clitest.SpaceOf(t, s.server, v3, "root").Accounts()
 		must.Succeed(t, a.AddUser(ctx, "root", "pw"), a.AddUser(ctx, "dev", "pw"), a.AddRole(ctx, "guest"),
 			a.AddRole(ctx, "dev"), a.GrantRole(ctx, "dev", client.Grants{Read: []string{"/*"}}),
 			a.GrantUser(ctx, "dev", []string{"dev"}))
 		must.Succeed(t, a.EnableAuth(ctx))
 	}
 	return s
-}
-
-func spaceOf(t *testing.T, s *server.Server, v3 bool, user string) keyspace.Space {
-	cfg := client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience, Username: user, Password: "pw"}
-	if !v3 {
-		c, err := client.New(cfg)
-		must.Succeed(t, err)
-		return &keyspace.V2{Client: c, Warn: func(string) {}}
-	}
-	space, err := keyspace.NewV3(cfg, func(string) {})
-	must.Succeed(t, err)
-	t.Cleanup(func() { _ = space.Close() })
-	return space
 }
 
 // trial is one job under one mishap. The command reaches the server through a proxy, which lets the
@@ -110,7 +98,7 @@ func (tr *trial) writeFile(name, text string) {
 }
 
 func (tr *trial) setUp() {
-	tr.dir, tr.root = tr.TempDir(), spaceOf(tr.T, tr.server, tr.v3, "root")
+	tr.dir, tr.root = tr.TempDir(), clitest.SpaceOf(tr.T, tr.server, tr.v3, "root")
 	tr.vars = map[string]string{"D": "/" + tr.id, "N": tr.id, "V": cmp.Or(tr.value, "text")}
 	a, ctx := tr.root.Accounts(), tr.Context()
 	switch tr.about {
@@ -118,7 +106,7 @@ func (tr *trial) setUp() {
 		tr.fill(tr.root)
 	case v3Keys:
 		tr.fill(tr.root)
-		tr.fill(spaceOf(tr.T, tr.server, true, "root"))
+		tr.fill(clitest.SpaceOf(tr.T, tr.server, true, "root"))
 	case accounts:
 		must.Succeed(tr, a.AddUser(ctx, tr.id, "pw"), a.GrantUser(ctx, tr.id, []string{"dev"}),
 			a.AddRole(ctx, tr.id), a.GrantRole(ctx, tr.id, client.Grants{Read: []string{"/a"}}))
@@ -153,7 +141,7 @@ func (tr *trial) fill(space keyspace.Space) {
 // saving writes a command's output to the file "saved".
 func saving(line string) func(*trial) {
 	return func(tr *trial) {
-		tr.writeFile("saved", run(tr.T, tr.server, fmt.Sprintf("-u root:pw --v3=%t %s", tr.v3, tr.expand(line))))
+		tr.writeFile("saved", clitest.Run(tr.T, tr.server, fmt.Sprintf("-u root:pw --v3=%t %s", tr.v3, tr.expand(line))))
 	}
 }
 
@@ -166,7 +154,7 @@ func (tr *trial) removeValue() {
 func (tr *trial) disableAuth() { must.Succeed(tr, tr.root.Accounts().DisableAuth(tr.Context())) }
 
 func (tr *trial) addLearner() {
-	cluster := pb.NewClusterClient(spaceOf(tr.T, tr.server, true, "root").(*keyspace.V3))
+	cluster := pb.NewClusterClient(clitest.SpaceOf(tr.T, tr.server, true, "root").(*keyspace.V3))
 	r, err := cluster.MemberAdd(tr.Context(), &pb.MemberAddRequest{PeerURLs: []string{tr.vars["L"]}, IsLearner: true})
 	must.Succeed(tr, err)
 	tr.vars["I"] = fmt.Sprintf("%x", r.Member.ID)
@@ -209,7 +197,7 @@ func (tr *trial) execute() int {
 	go func() { ended <- cmd.Wait() }()
 	if tr.endless {
 		server.Until(tr, "the command sees a change", func() bool {
-			tr.put(spaceOf(tr.T, tr.serving(), tr.v3, "root"), "src/a", "$V")
+			tr.put(clitest.SpaceOf(tr.T, tr.serving(), tr.v3, "root"), "src/a", "$V")
 			return len(ended) > 0
 		})
 	}
@@ -278,8 +266,8 @@ func (tr *trial) replaceServer(r *http.Request) {
 }
 
 func (tr *trial) observe(s *server.Server) facts {
-	space, ctx, all := spaceOf(tr.T, s, tr.v3 || tr.about == v3Keys, "root"), tr.Context(), facts{}
-	v2 := spaceOf(tr.T, s, false, "root").(*keyspace.V2)
+	space, ctx, all := clitest.SpaceOf(tr.T, s, tr.v3 || tr.about == v3Keys, "root"), tr.Context(), facts{}
+	v2 := clitest.SpaceOf(tr.T, s, false, "root").(*keyspace.V2)
 	switch tr.about {
 	case keys, v3Keys:
 		tr.observeKeys(space, all)
@@ -293,7 +281,7 @@ func (tr *trial) observe(s *server.Server) facts {
 				all["role"+suffix] = "[" + strings.Join(r.Permissions.KV.Read, ",") + "]"
 			}
 		}
-		_, err := spaceOf(tr.T, s, tr.v3, tr.id).Get(ctx, "/none", client.GetOptions{})
+		_, err := clitest.SpaceOf(tr.T, s, tr.v3, tr.id).Get(ctx, "/none", client.GetOptions{})
 		if client.IsCode(err, client.CodeKeyNotFound) {
 			all["access"] = "granted"
 		}
@@ -343,7 +331,7 @@ func (tr *trial) observeFiles(all facts) {
 	}
 	if tr.line == "backup -" {
 		isValue := func(key string) bool { return key == tr.expand("$D/src/a") }
-		found, _, err := backup.ReadKeys(saved(tr.T, tr.stdout.String()), false, isValue)
+		found, _, err := backup.ReadKeys(clitest.Saved(tr.T, tr.stdout.String()), false, isValue)
 		if len(found) == 1 {
 			all["backup"] = found[0].Value
 		} else if err == nil && tr.replaced.Load() { // a whole backup of the empty server

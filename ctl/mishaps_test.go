@@ -14,6 +14,7 @@ import (
 
 	"pando/ctl"
 	"pando/internal/cli/keyspace"
+	"pando/test/harness/clitest"
 	"pando/test/harness/server"
 )
 
@@ -151,7 +152,7 @@ func TestJobsUseBothAPIs(t *testing.T) {
 	t.Parallel()
 	for _, j := range jobs {
 		if j.v2Only {
-			says(t, 1, at(server.FreeAddr(t), "--v3 "+j.line), "--v3: ")
+			clitest.Says(t, 1, clitest.At(server.FreeAddr(t), "--v3 "+j.line), "--v3: ")
 		}
 	}
 }

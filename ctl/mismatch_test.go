@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -64,8 +65,8 @@ func TestTheAdviceUnitesSeparateClusters(t *testing.T) {
 		"restore": func(t *testing.T, m *cluster.Member) {
 			s, file := server.Start(t, server.Options{}), filepath.Join(t.TempDir(), "backup")
 			server.Put(t, s.Endpoint, "/from", m.Name)
-			run(t, s, "member remove "+strings.Fields(run(t, s, "member add gone http://"+server.FreeAddr(t)))[6])
-			run(t, s, "backup "+file)
+			clitest.Run(t, s, "member remove "+strings.Fields(clitest.Run(t, s, "member add gone http://"+server.FreeAddr(t)))[6])
+			clitest.Run(t, s, "backup "+file)
 			s.Kill()
 			m.Wipe()
 			must.Return(t)(server.Etcdctl(t, "snapshot", "restore", file, "--data-dir", m.Dir).Output())
@@ -80,17 +81,17 @@ func TestTheAdviceUnitesSeparateClusters(t *testing.T) {
 				m.AwaitLog(m.Name + runsAlone)
 			}
 			chosen := c.Members()[2]
-			run(t, chosen.Process(), advisedUpdate(t, chosen, chosen.PeerURL))
+			clitest.Run(t, chosen.Process(), advisedUpdate(t, chosen, chosen.PeerURL))
 			for _, m := range c.Without(chosen) {
 				m.Stop()
 				must.Succeed(t, os.Rename(m.Dir, m.Dir+".aside"))
 			}
 			for _, m := range c.Without(chosen) {
-				run(t, chosen.Process(), "member add "+m.Name+" "+m.PeerURL)
+				clitest.Run(t, chosen.Process(), "member add "+m.Name+" "+m.PeerURL)
 				m.Start("--initial-cluster-state", "existing")
 				expectNoMismatch(t, m)
 				aside := server.Start(t, server.Options{Dir: m.Dir + ".aside", Args: []string{"--enable-v2"}})
-				if m.Value("/from") != chosen.Name || !strings.Contains(run(t, aside, "export /"), m.Name) {
+				if m.Value("/from") != chosen.Name || !strings.Contains(clitest.Run(t, aside, "export /"), m.Name) {
 					t.Errorf("%s has lost a key", m.Name)
 				}
 			}
@@ -137,7 +138,7 @@ func TestOrdinaryClustersHaveNoMismatch(t *testing.T) {
 		}},
 		"restored": {2, false, func(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
 			file := filepath.Join(t.TempDir(), "backup")
-			run(t, m.Process(), "backup "+file)
+			clitest.Run(t, m.Process(), "backup "+file)
 			c.Restore(file)
 		}},
 	} {
@@ -176,7 +177,7 @@ func TestTheAdviceMovesPeerURLsToHTTPS(t *testing.T) {
 	c.KillAll()
 	c.StartAll()
 	for i, m := range c.Members() {
-		run(t, c.AwaitLeader().Process(), updates[i])
+		clitest.Run(t, c.AwaitLeader().Process(), updates[i])
 		m.Stop()
 		m.Start(flags(m)...)
 		expectNoMismatch(t, m)

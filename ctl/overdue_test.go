@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"pando/client"
+	"pando/test/harness/clitest"
 	"pando/test/harness/server"
 )
 
@@ -18,14 +19,14 @@ func TestCopiesOfAnOverdueKey(t *testing.T) {
 	from, to := server.Start(t, noExpiry), server.Start(t, noExpiry)
 	node := func(s *server.Server, key string) *client.Node {
 		t.Helper()
-		r, err := clientOf(t, s).Get(t.Context(), key, client.GetOptions{})
+		r, err := clitest.ClientOf(t, s).Get(t.Context(), key, client.GetOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return r.Node
 	}
-	run(t, from, "set --ttl 1 /a/key 1")
-	mirror := launch(t, "mirror", from.Endpoint+"/a", to.Endpoint+"/live")
+	clitest.Run(t, from, "set --ttl 1 /a/key 1")
+	mirror := clitest.Launch(t, "mirror", from.Endpoint+"/a", to.Endpoint+"/live")
 	mirror.AwaitLog(t, "created")
 	server.Until(t, "the key is overdue", func() bool { return node(from, "/a/key").TTL < 0 })
 	for range 2 { // the first may follow an earlier look at the source
@@ -33,18 +34,18 @@ func TestCopiesOfAnOverdueKey(t *testing.T) {
 		server.Until(t, "a refresh of the copy", func() bool { return node(to, "/live/key").ModifiedIndex > last })
 	}
 
-	run(t, from, "mirror --once "+from.Endpoint+"/a "+to.Endpoint+"/once")
+	clitest.Run(t, from, "mirror --once "+from.Endpoint+"/a "+to.Endpoint+"/once")
 	for _, key := range []string{"/live/key", "/once/key"} {
 		if node(to, key).Expiration == nil {
 			t.Errorf("%s is permanent", key)
 		}
 	}
-	if flat := run(t, from, "export --format flat /a"); !strings.Contains(strings.ReplaceAll(flat, " ", ""), `"ttl":1`) {
+	if flat := clitest.Run(t, from, "export --format flat /a"); !strings.Contains(strings.ReplaceAll(flat, " ", ""), `"ttl":1`) {
 		t.Errorf("the export is %s", flat)
 	}
 
-	run(t, to, "set --ttl 1 /live/other 1")
+	clitest.Run(t, to, "set --ttl 1 /live/other 1")
 	server.Until(t, "a key of the destination is overdue", func() bool { return node(to, "/live/other").TTL <= 0 })
-	run(t, from, "set /a/other 1")
+	clitest.Run(t, from, "set /a/other 1")
 	server.Until(t, "it is permanent as at the source", func() bool { return node(to, "/live/other").Expiration == nil })
 }

@@ -1,31 +1,21 @@
 package ctl_test
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
-
-func saved(t *testing.T, text string) string {
-	t.Helper()
-	name := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return name
-}
 
 func TestAPartialAnswerRemovesNothing(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	keys := saved(t, `{"app":{"a":1,"b":2,"sub":{"c":3}}}`)
-	run(t, s, "import "+keys, "import --v3 "+keys, "import --to /copy "+keys)
-	state := func() string { return run(t, s, "export /") + run(t, s, "export --v3 /") }
+	keys := clitest.Saved(t, `{"app":{"a":1,"b":2,"sub":{"c":3}}}`)
+	clitest.Run(t, s, "import "+keys, "import --v3 "+keys, "import --to /copy "+keys)
+	state := func() string { return clitest.Run(t, s, "export /") + clitest.Run(t, s, "export --v3 /") }
 	before := state()
 	ranged := func(request string) string {
 		_, text := server.Post(t, s.Endpoint+"/v3/kv/range", request)
@@ -33,7 +23,7 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 	}
 	refused := func(flags, text, why string) {
 		t.Helper()
-		if _, said, err := try(t, s.Endpoint, "import --prune "+flags+saved(t, text)); err == nil || !strings.Contains(said, why) {
+		if _, said, err := clitest.Try(t, s.Endpoint, "import --prune "+flags+clitest.Saved(t, text)); err == nil || !strings.Contains(said, why) {
 			t.Errorf("%s%s: %v; want %q", flags, text, err, why)
 		}
 	}
@@ -63,7 +53,7 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 	}
 	justA := `{"key":"L2FwcC9h"}`
 	refused("--v3 ", ranged(justA), "only a part of /app")
-	refused("--v3 ", run(t, s, "ls --v3 -o json /app"), "not an export")
+	refused("--v3 ", clitest.Run(t, s, "ls --v3 -o json /app"), "not an export")
 	refused("--v3 ", `{"kvs":[`+v3Key+`],"count":3}`, "only 1 of the 3")
 	for text, why := range map[string]string{
 		"[" + v3Key + "]": "base64", v3Key: "base64", v3Key + "\n" + v3Key: "base64",
@@ -79,9 +69,9 @@ func TestAPartialAnswerRemovesNothing(t *testing.T) {
 		t.Errorf("before:\n%s\nafter:\n%s", before, after)
 	}
 
-	empty := saved(t, run(t, s, "rm /app/sub/c", "export /app"))
-	run(t, s, "set /app/sub/new 1")
-	says(t, 0, at(s.Endpoint, "import --prune "+empty), "1 removed")
+	empty := clitest.Saved(t, clitest.Run(t, s, "rm /app/sub/c", "export /app"))
+	clitest.Run(t, s, "set /app/sub/new 1")
+	clitest.Says(t, 0, clitest.At(s.Endpoint, "import --prune "+empty), "1 removed")
 }
 
 // v3Key is /a with the value 1.
@@ -98,12 +88,12 @@ func TestTheFieldsSayWhatAFileIs(t *testing.T) {
 		`{"node":{"nodes":[{"value":"1","key":"/a"}],"dir":true,"key":"/"},"api":"v3"}`,
 		`[{"key":"/a","mod_revision":2,"value":"1"}]`,
 	} {
-		if got := run(t, s, "import --v3 --dry-run "+saved(t, text)); got != "+ /a\t1\n" {
+		if got := clitest.Run(t, s, "import --v3 --dry-run "+clitest.Saved(t, text)); got != "+ /a\t1\n" {
 			t.Errorf("%s: %q", text, got)
 		}
 	}
-	says(t, 0, at(s.Endpoint, "import --v3 --dry-run "+saved(t, `{"api":"v3","code":3,"message":"hi"}`)), "+ /api\tv3")
-	says(t, 4, at(s.Endpoint, "import --v3 "+saved(t, "# pando export --v3 of \"/\"\na:\n\tb: 1")), "a tab")
+	clitest.Says(t, 0, clitest.At(s.Endpoint, "import --v3 --dry-run "+clitest.Saved(t, `{"api":"v3","code":3,"message":"hi"}`)), "+ /api\tv3")
+	clitest.Says(t, 4, clitest.At(s.Endpoint, "import --v3 "+clitest.Saved(t, "# pando export --v3 of \"/\"\na:\n\tb: 1")), "a tab")
 	outside := `{"node":{"nodes":[{"key":"/a","value":"1"}],"key":"/b"},"api":"v3"}`
-	says(t, 4, at(s.Endpoint, "import --v3 "+saved(t, outside)), "/a is not in /b")
+	clitest.Says(t, 4, clitest.At(s.Endpoint, "import --v3 "+clitest.Saved(t, outside)), "/a is not in /b")
 }

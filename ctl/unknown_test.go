@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -43,20 +44,20 @@ func TestAnUnknownOutcomeIsCalledUnknown(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	s, backup := server.Start(t, server.Options{}), filepath.Join(t.TempDir(), "backup")
-	run(t, s, "set --v3 /d/a 1", "backup "+backup, "set /d/a 1", "set --v3 /d/a 2")
+	clitest.Run(t, s, "set --v3 /d/a 1", "backup "+backup, "set /d/a 1", "set --v3 /d/a 2")
 	calls := []string{"member add m http://" + server.FreeAddr(t), "share /s", "lock l"}
 	for _, call := range []string{
 		"set /d/a 3", "mv --atomic /d/a /d/b", "cp /d/a /d/b", "user add u:p", "auth enable",
-		"import " + saved(t, `{"x":1,"y":2}`), "undo /d --yes --from " + backup,
+		"import " + clitest.Saved(t, `{"x":1,"y":2}`), "undo /d --yes --from " + backup,
 	} {
 		calls = append(calls, call, "--v3 "+call)
 	}
 	proxy := losingProxy(t, s)
 	for _, call := range calls {
-		_, said, err := try(t, proxy, "--no-sync -o json "+call)
+		_, said, err := clitest.Try(t, proxy, "--no-sync -o json "+call)
 		if err == nil || !strings.Contains(said, `"unknownOutcome":true`) || strings.Contains(said, "nothing was changed") {
 			t.Errorf("%s: %s", call, said)
 		}
 	}
-	says(t, 4, at(proxy, "--no-sync set /a 1"), "The outcome is unknown")
+	clitest.Says(t, 4, clitest.At(proxy, "--no-sync set /a 1"), "The outcome is unknown")
 }

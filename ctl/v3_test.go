@@ -1,64 +1,25 @@
 package ctl_test
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os/exec"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
-// try runs the client, and returns what it printed.
-func try(t *testing.T, endpoint, line string) (stdout, stderr string, err error) {
-	cmd := exec.Command(server.Build(t), append([]string{"--endpoints", endpoint, "--timeout", "1m",
-		"--total-timeout", "1m"}, strings.Fields(line)...)...)
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
-	if err = cmd.Run(); err != nil {
-		err = fmt.Errorf("%s: %w: %s", line, err, &said)
-	}
-	return out.String(), said.String(), err
-}
-
-// run runs command lines that have to succeed, and returns what the last one printed.
-func run(t *testing.T, s *server.Server, lines ...string) (stdout string) {
-	t.Helper()
-	for _, line := range lines {
-		var err error
-		if stdout, _, err = try(t, s.Endpoint, line); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return stdout
-}
-
-// launch starts a command that runs beside the test.
-func launch(t *testing.T, args ...string) *server.Server {
-	t.Helper()
-	return server.LaunchCommand(t, fmt.Sprint(args), exec.Command(server.Build(t), args...))
-}
-
-// miss does something while a command cannot follow it.
-func miss(command *server.Server, meanwhile func()) {
-	command.Signal(syscall.SIGSTOP)
-	meanwhile()
-	command.Signal(syscall.SIGCONT)
-}
-
 // compactAll forgets the whole history.
 func compactAll(t *testing.T, s *server.Server) {
 	t.Helper()
-	revision := regexp.MustCompile(`\nIndex: (\d+)`).FindStringSubmatch(run(t, s, "set --v3 -o extended other x"))[1]
+	revision := regexp.MustCompile(`\nIndex: (\d+)`).FindStringSubmatch(clitest.Run(t, s, "set --v3 -o extended other x"))[1]
 	must.Output(t, server.Etcdctl(t, "--endpoints", s.Endpoint, "compaction", revision))
 }
 
@@ -66,39 +27,39 @@ func compactAll(t *testing.T, s *server.Server) {
 func TestV3AfterAGap(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	s, again := restartable(t)
+	s, again := clitest.Restartable(t)
 	to := server.Start(t, server.Options{})
-	run(t, s, "set --v3 /a/same 0", "set --v3 /a/gone 0", "set --v3 /a/changed 0")
-	watch := launch(t, "watch", "--v3", "-r", "-f", "--after-index", "3", "--timeout", "1m", "--endpoints", s.Endpoint, "/a")
-	mirror := launch(t, "mirror", "--v3", "--prune", "--timeout", "1m", s.Endpoint+"/a", to.Endpoint+"/b")
-	same := func() error { _, _, err := try(t, s.Endpoint, "diff --v3 /a "+to.Endpoint+"/b"); return err }
+	clitest.Run(t, s, "set --v3 /a/same 0", "set --v3 /a/gone 0", "set --v3 /a/changed 0")
+	watch := clitest.Launch(t, "watch", "--v3", "-r", "-f", "--after-index", "3", "--timeout", "1m", "--endpoints", s.Endpoint, "/a")
+	mirror := clitest.Launch(t, "mirror", "--v3", "--prune", "--timeout", "1m", s.Endpoint+"/a", to.Endpoint+"/b")
+	same := func() error { _, _, err := clitest.Try(t, s.Endpoint, "diff --v3 /a "+to.Endpoint+"/b"); return err }
 	watch.AwaitLog(t, "[set] /a/changed\n0\n")
 	mirror.AwaitLog(t, "3 created")
 
 	s.Kill()
 	s = again()
-	run(t, s, "set --v3 /a.old 1", "set --v3 /a resumed")
+	clitest.Run(t, s, "set --v3 /a.old 1", "set --v3 /a resumed")
 	watch.AwaitLog(t, "[set] /a\nresumed\n")
 	server.Eventually(t, "the mirror resumes", same)
 
-	miss(watch, func() {
-		miss(mirror, func() {
+	clitest.Miss(watch, func() {
+		clitest.Miss(mirror, func() {
 			s.Kill()
 			s = again()
-			run(t, s, "rm --v3 /a/gone", "set --v3 /a/changed 1")
+			clitest.Run(t, s, "rm --v3 /a/gone", "set --v3 /a/changed 1")
 			compactAll(t, s)
 		})
 	})
 	watch.AwaitLog(t, "; reading the keys again\n[set] /a/changed\n1\n[delete] /a/gone\n")
 	mirror.AwaitLog(t, "the history was compacted")
 	mirror.AwaitLog(t, "0 created, 1 changed, 1 removed")
-	run(t, s, "rm --v3 -r /a/")
+	clitest.Run(t, s, "rm --v3 -r /a/")
 	watch.AwaitLog(t, "[delete] /a/same\nPrevNode.Value: 0\n")
 	server.Eventually(t, "the mirror goes on", same)
 	if said := watch.Log(); strings.Contains(said, "/a.old") || strings.Count(said, "resumed") != 1 {
 		t.Error("the watch has told a neighbour, or an event twice")
 	}
-	if _, said, _ := try(t, s.Endpoint, "watch --v3 --after-index 2 /a"); !strings.Contains(said, "401: ") {
+	if _, said, _ := clitest.Try(t, s.Endpoint, "watch --v3 --after-index 2 /a"); !strings.Contains(said, "401: ") {
 		t.Errorf("a single watch in the gap: %s", said)
 	}
 }
@@ -111,32 +72,32 @@ func TestHints(t *testing.T) {
 	hints := func(line, want string) {
 		t.Helper()
 		server.Until(t, line, func() bool { // on a busy machine the command may not wait for the hint
-			_, said, _ := try(t, s.Endpoint, line)
+			_, said, _ := clitest.Try(t, s.Endpoint, line)
 			return strings.Contains(said, want)
 		})
 	}
 	silent := func(line string) {
 		t.Helper()
-		if _, said, _ := try(t, s.Endpoint, line); strings.Contains(said, "note:") {
+		if _, said, _ := clitest.Try(t, s.Endpoint, line); strings.Contains(said, "note:") {
 			t.Errorf("%s: %s", line, said)
 		}
 	}
-	run(t, s, "set /both/a 1", "share /both", "set /old/a 1")
+	clitest.Run(t, s, "set /both/a 1", "share /both", "set /old/a 1")
 	silent("ls /")
 	silent("get /both/a")
-	if table := run(t, s, "share"); !regexp.MustCompile(`/old +1 +0 `).MatchString(table) {
+	if table := clitest.Run(t, s, "share"); !regexp.MustCompile(`/old +1 +0 `).MatchString(table) {
 		t.Errorf("looking for v3 keys counts as their use:\n%s", table)
 	}
-	run(t, s, "set --v3 /new/a 1")
+	clitest.Run(t, s, "set --v3 /new/a 1")
 	for _, line := range []string{"get /new/a", "ls", "export /new", "du /", "diff / " + s.Endpoint} {
 		hints(line, "only with --v3")
 	}
 	silent("ls /ne")
 	hints("get --v3 /old/a", "without --v3")
 
-	run(t, s, "set --v3 bare 1")
+	clitest.Run(t, s, "set --v3 bare 1")
 	hints("get bare", "only with --v3")
-	run(t, s, "user add --v3 root:secret", "auth enable --v3")
+	clitest.Run(t, s, "user add --v3 root:secret", "auth enable --v3")
 	silent("ls /new")
 	silent("-u root:wrong ls /new")
 	hints("-u root:secret ls /new", "only with --v3")
@@ -148,7 +109,7 @@ func TestWatchShowsDirectoryDeletion(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	index := server.Put(t, s.Endpoint, "/w/a", "1").Node.ModifiedIndex
-	said := run(t, s, "--no-sync rm -r /w", fmt.Sprint("--no-sync watch -r /w --after-index ", index))
+	said := clitest.Run(t, s, "--no-sync rm -r /w", fmt.Sprint("--no-sync watch -r /w --after-index ", index))
 	if !strings.HasPrefix(said, "[delete] /w\n") {
 		t.Errorf("%q", said)
 	}
@@ -169,10 +130,10 @@ func TestExportToV3(t *testing.T) {
 		}
 	}})
 	defer proxy.Close()
-	run(t, s, "set --ttl 1h /app/a 1", "export /app --to-etcd3 "+bare.Endpoint,
+	clitest.Run(t, s, "set --ttl 1h /app/a 1", "export /app --to-etcd3 "+bare.Endpoint,
 		"user add --v3 root:secret", "auth enable --v3",
 		"export /app --to-etcd3 "+strings.Replace(proxy.URL, "//", "//root:secret@", 1)+"/moved")
-	for _, said := range []string{run(t, bare, "get --v3 -o json /app/a"), run(t, s, "-u root:secret get --v3 -o json /moved/a")} {
+	for _, said := range []string{clitest.Run(t, bare, "get --v3 -o json /app/a"), clitest.Run(t, s, "-u root:secret get --v3 -o json /moved/a")} {
 		if !regexp.MustCompile(`"value":"1".*"ttl":3\d\d\d,"lease"`).MatchString(said) {
 			t.Error(said)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -22,16 +23,16 @@ func TestV3WithEtcd(t *testing.T) {
 	t.Parallel()
 	etcd := server.Start(t, server.Options{Binary: binary, Args: []string{"--enable-v2", "--quota-backend-bytes", "500000"}})
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t)})
-	run(t, s, "set --ttl 1h /app/a 1", "set /app/b/c 2", "export /app --to-etcd3 "+etcd.Endpoint)
-	run(t, etcd, "mv --v3 -r /app /moved", "mirror --v3 --once "+etcd.Endpoint+"/moved "+s.Endpoint+"/back")
-	if got := run(t, s, "get --v3 -r /back"); got != "/back/a\t1\n/back/b/c\t2\n" {
+	clitest.Run(t, s, "set --ttl 1h /app/a 1", "set /app/b/c 2", "export /app --to-etcd3 "+etcd.Endpoint)
+	clitest.Run(t, etcd, "mv --v3 -r /app /moved", "mirror --v3 --once "+etcd.Endpoint+"/moved "+s.Endpoint+"/back")
+	if got := clitest.Run(t, s, "get --v3 -r /back"); got != "/back/a\t1\n/back/b/c\t2\n" {
 		t.Errorf("came back as %q", got)
 	}
 	server.Until(t, "etcd is full", func() bool {
-		_, said, _ := try(t, etcd.Endpoint, "set --v3 large "+strings.Repeat("v", 100_000))
+		_, said, _ := clitest.Try(t, etcd.Endpoint, "set --v3 large "+strings.Repeat("v", 100_000))
 		return strings.Contains(said, "space exceeded")
 	})
-	if left := run(t, etcd, "rm --v3 large", "rm --v3 -r /moved", "ls --v3"); left != "" {
+	if left := clitest.Run(t, etcd, "rm --v3 large", "rm --v3 -r /moved", "ls --v3"); left != "" {
 		t.Errorf("%q is left", left)
 	}
 }
@@ -41,13 +42,13 @@ func TestV3MirrorOfALostSource(t *testing.T) {
 	t.Parallel()
 	o := server.Options{Client: server.FreeAddr(t)}
 	s, to := server.Start(t, o), server.Start(t, server.Options{})
-	run(t, s, "set --v3 /a/key 1")
-	mirror := launch(t, "mirror", "--v3", "--prune", "--timeout", "1m", s.Endpoint+"/a", to.Endpoint+"/a")
+	clitest.Run(t, s, "set --v3 /a/key 1")
+	mirror := clitest.Launch(t, "mirror", "--v3", "--prune", "--timeout", "1m", s.Endpoint+"/a", to.Endpoint+"/a")
 	mirror.AwaitLog(t, "1 created")
 	s.Kill()
 	server.Start(t, o)
 	mirror.AwaitLog(t, "the source is missing")
-	run(t, to, "get --v3 /a/key")
+	clitest.Run(t, to, "get --v3 /a/key")
 }
 
 // TestV3MirrorLeases: a key has the same lease at the destination, and gets it back if it ends there.
@@ -60,15 +61,15 @@ func TestV3MirrorLeases(t *testing.T) {
 		return string(said)
 	}
 	leaseOf := func(at *server.Server) string {
-		said, _, _ := try(t, at.Endpoint, "get --v3 -o extended /a/key")
+		said, _, _ := clitest.Try(t, at.Endpoint, "get --v3 -o extended /a/key")
 		return regexp.MustCompile(`\b[0-9a-f]{16}\b`).FindString(said)
 	}
-	mirror := launch(t, "mirror", "--v3", "--timeout", "1m", s.Endpoint, to.Endpoint)
+	mirror := clitest.Launch(t, "mirror", "--v3", "--timeout", "1m", s.Endpoint, to.Endpoint)
 	mirror.AwaitLog(t, "0 created")
 	lease := ""
 	copied := func() bool { // renews the lease, or makes a new one if a busy machine has let it end
 		if !strings.Contains(etcdctl(s, "lease", "keep-alive", "--once", lease), "keepalived") {
-			run(t, s, "set --v3 --ttl 3 /a/key held")
+			clitest.Run(t, s, "set --v3 --ttl 3 /a/key held")
 			lease = leaseOf(s)
 		}
 		return lease != "" && leaseOf(to) == lease
@@ -79,5 +80,5 @@ func TestV3MirrorLeases(t *testing.T) {
 	})
 	server.Until(t, "the copy is back", copied)
 	etcdctl(s, "lease", "revoke", lease)
-	server.Until(t, "the copy goes", func() bool { return !strings.Contains(run(t, to, "ls --v3"), "/a") })
+	server.Until(t, "the copy goes", func() bool { return !strings.Contains(clitest.Run(t, to, "ls --v3"), "/a") })
 }
