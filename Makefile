@@ -166,7 +166,7 @@ compile-ports:
 test-ports: tested-binary compile-ports ## links for macOS and FreeBSD, runs their code on Linux, and runs arm64 under QEMU
 	@PANDO_TEST_PORTS='$(PORTS)' $(LONG) ./test/program/ports
 	@PANDO_TEST_BINARY='$(PORTS)/portable' $(LONG) -p $(JOBS) -run '^Test(Conformance|CORS|Misc|Kill|SystemCallsMakeWritesDurable)$$|Lock' \
-		./test/conformance ./test/conformance/misc ./test/data/kill ./ctl
+		./test/conformance ./test/conformance/misc ./test/data/kill ./internal/cli/keycmd
 	@$(TEST) -tags portable ./internal/host/netaddr
 
 .PHONY: test-faults

@@ -1,4 +1,4 @@
-package ctl_test
+package treecmd_test
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package ctl_test
+package keycmd_test
 
 import (
 	"errors"

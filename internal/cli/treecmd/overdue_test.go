@@ -1,6 +1,6 @@
 //go:build long
 
-package ctl_test
+package treecmd_test
 
 import (
 	"strings"

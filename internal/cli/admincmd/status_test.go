@@ -1,4 +1,4 @@
-package ctl_test
+package admincmd_test
 
 import (
 	"fmt"

@@ -1,6 +1,6 @@
 //go:build long
 
-package ctl_test
+package admincmd_test
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package ctl_test
+package backupcmd_test
 
 import (
 	"io"
