@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"testing/cryptotest"
+
+	"pando/test/harness/need"
 )
 
 // simulate carries out a seed. A trace takes time, so only the second run of a failure has one.
@@ -128,6 +130,7 @@ func fromEnvironment(t *testing.T, name string, unset uint64) uint64 {
 
 // The same seed is the same run.
 func TestSimulationIsDeterministic(t *testing.T) {
+	need.NoRaceDetector(t)
 	for _, seed := range []uint64{1, 3, 5, 8, 21} {
 		one, two := simulate(t, seed, true), simulate(t, seed, true)
 		if one.trace.text.String() != two.trace.text.String() {

@@ -18,6 +18,7 @@ import (
 // play runs a script several times, with different election timers. m[0] leads at its beginning.
 // Afterwards everything is healed, and all members have to agree.
 func play(t *testing.T, members int, script func(s *simulation, m []*simMember)) {
+	need.NoRaceDetector(t)
 	for seed := uint64(1); seed <= 5 && !t.Failed(); seed++ {
 		cryptotest.SetGlobalRandom(t, seed)
 		rng := rand.New(rand.NewPCG(seed, 0))

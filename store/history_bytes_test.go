@@ -109,6 +109,7 @@ func (p *heapProbe) Read([]byte) (int, error) {
 // A store with a full history reads a much larger one, and holds no more than one meanwhile.
 func TestRestoreStaysWithinHistoryBytes(t *testing.T) {
 	need.Long(t)
+	need.NoRaceDetector(t)
 	for _, fill := range []string{"x", "\x01", "\xff"} {
 		unbounded, want, s := imageStore(0), boundedStore(), boundedStore()
 		for i := range 60 {
