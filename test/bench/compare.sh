@@ -38,4 +38,6 @@ if ! grep -q '^Benchmark' "$work/new.txt"; then
 		"$(grep -h -o -E '^func Benchmark\w+' $(printf '%s/*_test.go ' "${@#pando/}") | sed 's/^func Benchmark//' | sort -u | tr '\n' ' ')" >&2
 	exit 1
 fi
+# A benchmark stays comparable when it moves between a package and the rooms of that package.
+sed -i -E 's|^(pkg: pando/[^/]+)/internal/.*|\1|' "$work/base.txt" "$work/new.txt"
 go run "$benchstat" "base=$work/base.txt" "new=$work/new.txt"
