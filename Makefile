@@ -93,23 +93,26 @@ compile-tests:
 # What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
 # $(MAKE) in it.
 .PHONY: test-all
-test-all: ## test and test-rest; says what it installs before it does (INSTALL=no: nothing)
+test-all: ## test, test-rest and test-release; says what it installs before it does (INSTALL=no: nothing)
 	@$(if $(findstring n,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),exit 0;) export PANDO_SKIPPED=$$(mktemp); trap 'rm -f "$$PANDO_SKIPPED"' EXIT; \
 	test/harness/install/install.sh || { [ -z "$$CI$$PANDO_CI" ] || exit 1; export INSTALL=no; }; \
-	$(MAKE) --keep-going test test-rest; status=$$?; \
+	$(MAKE) --keep-going test test-rest test-release; status=$$?; \
 	go run ./test/harness/run -report "$$PANDO_SKIPPED"; exit $$status
 
 # Three queues run side by side: the suites that wait, the suites that compute, and at the lowest priority the work that
 # has no timeouts. The first 66 seeds of the simulation are part of `make test`.
 .PHONY: test-rest
-test-rest: tested-binary ## lint, the race detector, the long suites, real clients, packages on real machines, and more seeds
+test-rest: tested-binary ## lint, the race detector, the long suites, real clients, and more seeds
 	@queue() { trap - INT; "$$@"; local status=$$?; echo "ended after $$SECONDS s: $$*"; return $$status; }; \
-	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint compile-race compile-ports test-simulation & patient=$$!; \
-	queue $(MAKE) --keep-going test-computing test-packages test-tools & computing=$$!; \
-	status=0; queue $(MAKE) --keep-going test-waiting test-clients test-deployed || status=1; \
+	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint compile-race test-simulation & patient=$$!; \
+	queue $(MAKE) test-computing & computing=$$!; \
+	status=0; queue $(MAKE) --keep-going test-waiting test-clients test-tools || status=1; \
 	wait $$computing || status=1; \
 	wait $$patient || status=1; \
-	$(MAKE) --keep-going test-race test-ports && exit $$status
+	$(MAKE) test-race && exit $$status
+
+.PHONY: test-release
+test-release: test-deployed test-packages test-ports ## the packages, also on real machines, and the builds for other systems
 
 # With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
 .PHONY: lint
@@ -130,7 +133,7 @@ lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both w
 RACE = $(if $(shell command -v $${CC:-gcc}),-race -gcflags='all=-l -dwarf=false')
 .PHONY: test-race compile-race
 test-race: tested-binary ## the packages of the product under the race detector
-	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 GORACE=atexit_sleep_ms=0 $(TEST) -p 3 $(RACE) ./raft ./ctl ./store $(PRODUCT), \
+	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 GORACE=atexit_sleep_ms=0 $(TEST) -p 3 $(RACE) ./raft ./httpapi/... $(PRODUCT), \
 		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}")
 compile-race:
 	@$(if $(RACE),CGO_ENABLED=1 go list $(RACE) -test -export $(PRODUCT) >/dev/null)
