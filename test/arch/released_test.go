@@ -164,13 +164,14 @@ func commandsAndFlags(t *testing.T) (lines []string) {
 var clientRoute = regexp.MustCompile(`^"/\w`)
 var ownPeerRoute = regexp.MustCompile(`^"/(pando|raft)/\w`)
 
-// routes lists the client port's routes by their table, and Pando's own routes between members.
+// routes lists the client port's routes and RPCs by their tables, and Pando's own
+// routes between members.
 func routes(t *testing.T) (lines []string) {
 	for _, s := range sources(t) {
 		if s.test || strings.HasPrefix(s.dir, "test/") {
 			continue
 		}
-		table := s.name == "httpapi/routes.go"
+		table := s.name == "httpapi/routes.go" || s.name == "internal/guard/access/classes.go"
 		for n := range ast.Preorder(s.ast) {
 			text, ok := n.(*ast.BasicLit)
 			if ok && (ownPeerRoute.MatchString(text.Value) || table && clientRoute.MatchString(text.Value)) {
