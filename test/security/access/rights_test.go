@@ -201,6 +201,8 @@ func (r restriction) beginWaits(client caller) (check func()) {
 	var waiting sync.WaitGroup
 	g, count := client.rig, 0
 	g.t.Cleanup(waiting.Wait)
+	// On a busy machine, the waits would time out behind the first check of the password.
+	client.verdict("GET /v2/keys/open")
 	for _, row := range r.requests {
 		if !row.has(waits) {
 			continue
