@@ -3,6 +3,7 @@
 package admincmd_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -30,10 +31,13 @@ func statusAt(t *testing.T, m *cluster.Member) (out string) {
 
 func expectNoMismatch(t *testing.T, m *cluster.Member) {
 	t.Helper()
-	_, verdict, _ := strings.Cut(statusAt(t, m), "Last backup")
-	if regexp.MustCompile(`(?m)^(m\d` + runsAlone + `|Note: m\d has the peer URL)`).MatchString(verdict) {
-		t.Errorf("%s: %s", m.Name, verdict)
-	}
+	mismatch := regexp.MustCompile(`(?m)^(m\d` + runsAlone + `|Note: m\d has the peer URL)`)
+	server.Eventually(t, "no mismatch", func() error { // the leader reuses its overview for a second
+		if out := statusAt(t, m); mismatch.MatchString(out) {
+			return fmt.Errorf("%s: %s", m.Name, out)
+		}
+		return nil
+	})
 	if log := m.Log(); strings.Contains(log, runsAlone) || strings.Contains(log, "in its settings") {
 		t.Errorf("%s has logged a mismatch", m.Name)
 	}
