@@ -53,7 +53,7 @@ LONG_TESTS = $(shell { cat $(LONG_FILES); grep -h -B1 -E '^\sneed\.Long\b' $(SOM
 	grep -o -E '^func (Test|Fuzz|Example)\w*' | cut -c6- | paste -s -d '|' -)
 
 # `go test` that says SKIP for what did not run. The timeout only ends a test that hangs.
-TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,40m)
+TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,60m)
 TEST     = go run ./test/harness/run -count=1 -vet=off -timeout $(TIMEOUT)
 LONG     = $(TEST) -tags long
 
@@ -93,23 +93,28 @@ compile-tests:
 # What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
 # $(MAKE) in it.
 .PHONY: test-all
-test-all: ## test, test-rest and test-release; says what it installs before it does (INSTALL=no: nothing)
+test-all: ## test, test-rest, test-race and test-release; says what it installs before it does (INSTALL=no: nothing)
 	@$(if $(findstring n,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),exit 0;) export PANDO_SKIPPED=$$(mktemp); trap 'rm -f "$$PANDO_SKIPPED"' EXIT; \
 	test/harness/install/install.sh || { [ -z "$$CI$$PANDO_CI" ] || exit 1; export INSTALL=no; }; \
-	$(MAKE) --keep-going test test-rest test-release; status=$$?; \
+	$(MAKE) --keep-going test test-rest test-race test-release; status=$$?; \
 	go run ./test/harness/run -report "$$PANDO_SKIPPED"; exit $$status
 
 # Three queues run side by side: the suites that wait, the suites that compute, and at the lowest priority the work that
 # has no timeouts. The first 66 seeds of the simulation are part of `make test`.
 .PHONY: test-rest
-test-rest: tested-binary ## lint, the race detector, the long suites, real clients, and more seeds
+test-rest: tested-binary released-binaries ## lint, the long suites, real clients, and more seeds
 	@queue() { trap - INT; "$$@"; local status=$$?; echo "ended after $$SECONDS s: $$*"; return $$status; }; \
-	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint compile-race test-simulation & patient=$$!; \
+	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint test-simulation & patient=$$!; \
 	queue $(MAKE) test-computing & computing=$$!; \
 	status=0; queue $(MAKE) --keep-going test-waiting test-clients test-tools || status=1; \
 	wait $$computing || status=1; \
 	wait $$patient || status=1; \
-	$(MAKE) test-race && exit $$status
+	exit $$status
+
+# A test builds the release that it lacks. Beside other suites that can take ten minutes, while the test's cluster runs.
+.PHONY: released-binaries
+released-binaries:
+	@$(LONG) -run '^TestReleasesBuild$$' ./test/harness/server
 
 .PHONY: test-release
 test-release: test-deployed test-packages test-ports ## the packages, also on real machines, and the builds for other systems
@@ -131,12 +136,10 @@ lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both w
 # goroutine, so two seeds do. Without inlining the build takes a quarter less time. The longest packages start first.
 # By default, each process would sleep for a second before it exits.
 RACE = $(if $(shell command -v $${CC:-gcc}),-race -gcflags='all=-l -dwarf=false')
-.PHONY: test-race compile-race
+.PHONY: test-race
 test-race: tested-binary ## the packages of the product under the race detector
 	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 GORACE=atexit_sleep_ms=0 $(TEST) -p 3 $(RACE) ./raft ./httpapi/... $(PRODUCT), \
 		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}")
-compile-race:
-	@$(if $(RACE),CGO_ENABLED=1 go list $(RACE) -test -export $(PRODUCT) >/dev/null)
 
 # Each of these suites keeps a core busy, so they run one at a time. The other long suites mostly wait, and three of them
 # run at a time. The longest start first. Each suite's line in the output has the times to go by.
@@ -201,7 +204,6 @@ PODMAN = podman netavark aardvark-dns iptables iproute2 curl $(if $(shell comman
 test-image: ## the Dockerfile and docker-compose.yml, with podman; needs root, and is not part of test-all
 	-@test/harness/install/packages.sh $(PODMAN) $(if $(shell command -v docker-compose),,docker-compose)
 	@$(LONG) ./test/program/image
-test-chart: TIMEOUT = 60m
 test-chart: ## the Helm chart on a Kubernetes of one node; needs root, and is not part of test-all
 	-@test/harness/install/packages.sh $(PODMAN) containernetworking-plugins catatonit openssl age \
 		$(if $(shell command -v containerd),,containerd) && test/harness/install/kubernetes.sh
