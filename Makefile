@@ -111,7 +111,8 @@ test-rest: tested-binary released-binaries ## lint, the long suites, real client
 	wait $$patient || status=1; \
 	exit $$status
 
-# A test builds the release that it lacks. Beside other suites that can take ten minutes, while the test's cluster runs.
+# The earlier releases are built before the long suites start. Otherwise a test would build them on a busy machine, and
+# could keep its cluster waiting for ten minutes.
 .PHONY: released-binaries
 released-binaries:
 	@$(LONG) -run '^TestReleasesBuild$$' ./test/harness/server

@@ -12,8 +12,8 @@ import (
 	"pando/internal/txn"
 )
 
-// routes is the table of the client port's routes. Each row begins with a path and its handler,
-// and ends with who may use the route, and what that costs.
+// routes is the table of the client port's routes. A row names a path and its handler. It also says
+// who may use the route, and what a request costs.
 func routes(s Server, o Options, g *gate.Gate, keys *keysapi.Handler) []route {
 	return slices.Concat(keyRoutes(s, o, keys), clusterRoutes(s, o, g, keys.Fail), userRoutes(s, o, g),
 		healthRoutes(s, o), reportRoutes(s, o, g), processRoutes(s, o))

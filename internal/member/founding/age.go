@@ -42,7 +42,7 @@ func (m *Mark) setFoundedAlone(alone bool) {
 }
 
 // Serving records that the member is about to serve keys, so that its next start is no founding. The
-// record is as durable as that of SetBlank.
+// record is durable when Serving returns, unless the disk fails. Tend then retries.
 func (m *Mark) Serving() {
 	if m.unserved.Swap(false) {
 		m.saveOrWarn()

@@ -72,7 +72,8 @@ func NewLookout(start *bootstrap.Start, member Member, calls <-chan peer.Strange
 }
 
 // Listen gives an earlier cluster the time to call, up to limit. It comes before any member
-// serves keys. If the server has to give way, Listen returns only when ctx ends.
+// serves keys. If the server has to give way, Listen returns only when ctx ends. Otherwise Listen
+// records on disk that the server need not listen again.
 func (l *Lookout) Listen(ctx context.Context, limit time.Duration) {
 	if l.listensFirst() && l.member.Alone() { // the earlier cluster's leader may have come before the first election
 		wait.Sleep(ctx, min(listenTime, limit))
