@@ -24,14 +24,27 @@ type entry struct {
 
 // Index holds paths, each with the time at which it is due. The zero value is not ready; New returns one that is.
 type Index struct {
+	// trees is always a *trees. If the field had that type, Go would compile the 300 methods of the
+	// generic B-trees again in every package that can reach an Index. Inlining a function that uses
+	// the B-trees has the same effect. An interface with methods would make ByTime allocate.
+	trees any
+}
+
+// trees holds the same paths in two orders.
+type trees struct {
 	byPath btree.Map[string, int64]
 	byTime *btree.BTreeG[entry]
 }
 
 // New returns an empty index.
+//
+//go:noinline
 func New() *Index {
-	return &Index{byTime: btree.NewBTreeGOptions(before, btree.Options{NoLocks: true})}
+	return &Index{&trees{byTime: btree.NewBTreeGOptions(before, btree.Options{NoLocks: true})}}
 }
+
+func byPath(x *Index) *btree.Map[string, int64] { return &x.trees.(*trees).byPath }
+func byTime(x *Index) *btree.BTreeG[entry]      { return x.trees.(*trees).byTime }
 
 func before(a, b entry) bool {
 	if a.expiration != b.expiration {
@@ -42,17 +55,17 @@ func before(a, b entry) bool {
 
 // Set adds a path, or changes when it is due: expiration is in nanoseconds since 1970.
 func (x *Index) Set(path string, expiration int64) {
-	old, replaced := x.byPath.Set(path, expiration)
+	old, replaced := byPath(x).Set(path, expiration)
 	if replaced {
-		x.byTime.Delete(entry{expiration: old, path: path})
+		byTime(x).Delete(entry{expiration: old, path: path})
 	}
-	x.byTime.Set(entry{expiration, path, replaced})
+	byTime(x).Set(entry{expiration, path, replaced})
 }
 
 // Remove takes a path out. Nothing happens if it is not there.
 func (x *Index) Remove(path string) {
-	if expiration, ok := x.byPath.Delete(path); ok {
-		x.byTime.Delete(entry{expiration: expiration, path: path})
+	if expiration, ok := byPath(x).Delete(path); ok {
+		byTime(x).Delete(entry{expiration: expiration, path: path})
 	}
 }
 
@@ -60,7 +73,7 @@ func (x *Index) Remove(path string) {
 func (x *Index) RemoveBelow(dir string) {
 	prefix := strings.TrimSuffix(dir, "/") + "/"
 	var below []entry
-	x.byPath.Ascend(prefix, func(path string, expiration int64) bool {
+	byPath(x).Ascend(prefix, func(path string, expiration int64) bool {
 		if !strings.HasPrefix(path, prefix) {
 			return false
 		}
@@ -70,40 +83,43 @@ func (x *Index) RemoveBelow(dir string) {
 		return true
 	})
 	for _, e := range below {
-		x.byPath.Delete(e.path)
-		x.byTime.Delete(e)
+		byPath(x).Delete(e.path)
+		byTime(x).Delete(e)
 	}
 }
 
 // Next returns the path that is due first; of several that are due at once, the first in byte order. ok is false if the
 // index is empty.
 func (x *Index) Next() (path string, expiration int64, ok bool) {
-	e, ok := x.byTime.Min()
+	e, ok := byTime(x).Min()
 	return e.path, e.expiration, ok
 }
 
 // NextWasRenewed reports whether the path that Next returns has been set more than once.
 func (x *Index) NextWasRenewed() bool {
-	e, _ := x.byTime.Min()
+	e, _ := byTime(x).Min()
 	return e.renewed
 }
 
 // Last returns the latest expiration, or 0 if the index is empty.
 func (x *Index) Last() int64 {
-	e, _ := x.byTime.Max()
+	e, _ := byTime(x).Max()
 	return e.expiration
 }
 
 // ByTime lists the paths and their expirations in the order of Next.
 func (x *Index) ByTime() iter.Seq2[string, int64] {
-	return func(yield func(string, int64) bool) {
-		x.byTime.Scan(func(e entry) bool { return yield(e.path, e.expiration) })
-	}
+	return func(yield func(string, int64) bool) { x.scan(yield) }
+}
+
+//go:noinline
+func (x *Index) scan(yield func(string, int64) bool) {
+	byTime(x).Scan(func(e entry) bool { return yield(e.path, e.expiration) })
 }
 
 // From returns the first path in byte order that is not before from. ok is false if there is none.
 func (x *Index) From(from string) (path string, expiration int64, ok bool) {
-	x.byPath.Ascend(from, func(p string, e int64) bool {
+	byPath(x).Ascend(from, func(p string, e int64) bool {
 		path, expiration, ok = p, e, true
 		return false
 	})
@@ -111,4 +127,6 @@ func (x *Index) From(from string) (path string, expiration int64, ok bool) {
 }
 
 // Len is the number of paths.
-func (x *Index) Len() int { return x.byPath.Len() }
+//
+//go:noinline
+func (x *Index) Len() int { return byPath(x).Len() }
