@@ -91,7 +91,7 @@ func TestBothAPIsOffline(t *testing.T) {
 			o := server.Options{Args: []string{"--enable-v2", "--snapshot-count", "25"}}
 			switch name {
 			case "release":
-				o.Binary = server.Release(t)
+				o.Binary = server.Release(t, "1.0.0")
 			case "etcd":
 				need.Test(t, need.Program("etcd"))
 				o.Binary = "etcd"

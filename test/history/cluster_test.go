@@ -96,7 +96,7 @@ func TestBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 2})
 	ours, old := c.Members()[0], c.Members()[1]
-	release := cluster.Binary{Path: server.Release(t)}
+	release := cluster.Binary{Path: server.Release(t, "1.0.0")}
 	old.Become(release)
 	c.StartAll()
 	ours.MustPut("/a", "1")

@@ -202,7 +202,7 @@ func TestWaitsLeaveAMemberThatIsCutOffOrStops(t *testing.T) {
 
 func TestOlderServersLackTheRoute(t *testing.T) {
 	for name, options := range map[string]func(*testing.T) server.Options{
-		"pando": func(t *testing.T) server.Options { return server.Options{Binary: server.Release12(t)} },
+		"pando": func(t *testing.T) server.Options { return server.Options{Binary: server.Release(t, "1.2.0")} },
 		"etcd": func(t *testing.T) server.Options {
 			need.Test(t, need.Program("etcd"))
 			return server.Options{Binary: "etcd", Args: []string{"--enable-v2"}}
@@ -224,7 +224,7 @@ func TestOlderServersLackTheRoute(t *testing.T) {
 // The route adds nothing to the log, so it works while the other members run an earlier release.
 func TestBesideOlderMembers(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.At(t, server.Release12(t))})
+	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.At(t, server.Release(t, "1.2.0"))})
 	upgraded := c.Without(c.AwaitLeader())[0]
 	upgraded.Stop()
 	upgraded.Become(cluster.At(t, ""))

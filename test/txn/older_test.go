@@ -30,9 +30,9 @@ func TestNoProgramSkipsATransaction(t *testing.T) {
 		binary func(testing.TB) string
 		reason string
 	}{
-		"before v3": {server.ReleaseBeforeV3, "does not know"},
-		"1.0.0":     {server.Release, "does not know"},
-		"1.1.0":     {server.Release11, "does not know"},
+		"before v3": {server.ReleaseFunc(server.BeforeV3), "does not know"},
+		"1.0.0":     {server.ReleaseFunc("1.0.0"), "does not know"},
+		"1.1.0":     {server.ReleaseFunc("1.1.0"), "does not know"},
 		"etcd 2":    {need.Etcd238, ".touch: is a directory"},
 		"etcd 3":    {etcd3, ".touch: is a directory"},
 	} {
@@ -80,7 +80,9 @@ func refusesToStart(t *testing.T, o server.Options, reason string) {
 // TestOlderMemberGetsASnapshot: the log still says that the member runs this version, or nothing.
 func TestOlderMemberGetsASnapshot(t *testing.T) {
 	for name, binary := range map[string]func(testing.TB) string{
-		"1.0.0 comes back": server.Release, "1.1.0 comes back": server.Release11, "1.1.0 joins": server.Release11,
+		"1.0.0 comes back":  server.ReleaseFunc("1.0.0"),
+		"1.1.0 comes back":  server.ReleaseFunc("1.1.0"),
+		"1.1.0 joins":       server.ReleaseFunc("1.1.0"),
 		"etcd 2 comes back": need.Etcd238,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -118,7 +120,7 @@ func TestOlderMemberGetsASnapshot(t *testing.T) {
 
 func TestOlderMajorityGoesOnWithoutATransaction(t *testing.T) {
 	t.Parallel()
-	older := cluster.At(t, server.Release11(t))
+	older := cluster.At(t, server.Release(t, "1.1.0"))
 	members := cluster.Start(t, cluster.Options{Size: 3, Insist: true, Args: []string{"--election-timeout=1000", "--request-timeout=2s"}})
 	leader := members.AwaitLeader()
 	others := members.Without(leader)
@@ -144,7 +146,7 @@ func TestOlderMajorityGoesOnWithoutATransaction(t *testing.T) {
 // TestTransactionDoesNotStallADowngrade: it arrives while the quorum's other member is exchanged.
 func TestTransactionDoesNotStallADowngrade(t *testing.T) {
 	t.Parallel()
-	older := cluster.At(t, server.Release11(t))
+	older := cluster.At(t, server.Release(t, "1.1.0"))
 	members := cluster.Start(t, cluster.Options{Size: 3, Steady: true, Args: []string{"--request-timeout=5s"}})
 	leader := members.AwaitLeader()
 	others := members.Without(leader)
@@ -168,5 +170,5 @@ func TestTransactionDoesNotStallADowngrade(t *testing.T) {
 }
 
 func TestRefusedSwapWithoutTransactions(t *testing.T) {
-	inBothAPIs(t, server.Release11(t), swapKeysAndDirectories)
+	inBothAPIs(t, server.Release(t, "1.1.0"), swapKeysAndDirectories)
 }

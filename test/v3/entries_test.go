@@ -51,7 +51,7 @@ func compactAndRead(t *testing.T, revision int64, endpoints ...string) {
 func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	old := server.Start(t, server.Options{Binary: server.Release(t)})
+	old := server.Start(t, server.Options{Binary: server.Release(t, "1.0.0")})
 	revision := recreate(t, connect(t, old))
 	old.Kill()
 	s := start(t, old.Dir)
@@ -116,7 +116,7 @@ func TestDeepTransactions(t *testing.T) {
 	t.Parallel()
 	// The release has no --request-timeout. It gives a request two election timeouts and 5 s.
 	args := []string{"--max-txn-ops", "10000", "--election-timeout", "30000"}
-	old := server.Start(t, server.Options{Binary: server.Release(t), Args: args})
+	old := server.Start(t, server.Options{Binary: server.Release(t, "1.0.0"), Args: args})
 	if err := putNested(t, old, 4998); err != nil {
 		t.Fatal(err)
 	}

@@ -18,12 +18,12 @@ import (
 func TestThirdIsAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	c, third := twoOfThree(t)
-	third.Become(cluster.At(t, server.ReleaseBeforeV3(t)))
+	third.Become(cluster.At(t, server.Release(t, server.BeforeV3)))
 	third.Launch()
 	if err := third.Wait(cluster.Patience); third.Running() || err == nil || !strings.Contains(third.Log(), "later version") {
 		t.Fatalf("a pando without v3: %v\n%s", err, third.Log())
 	}
-	third.Become(cluster.At(t, server.Release(t)))
+	third.Become(cluster.At(t, server.Release(t, "1.0.0")))
 	third.Start()
 	sameKeys(t, c)
 	c.SameTree()
@@ -36,7 +36,7 @@ func TestStandbyOutlastsTheRelease(t *testing.T) {
 	leader := c.AwaitLeader()
 	old := c.Without(leader)[0]
 	old.Stop()
-	old.Become(cluster.At(t, server.Release(t)))
+	old.Become(cluster.At(t, server.Release(t, "1.0.0")))
 	old.Start()
 	_, id := addStandby(t, c, leader)
 	for range 20 {

@@ -32,7 +32,7 @@ func besideRelease(t *testing.T, o cluster.Options) *cluster.Cluster {
 	t.Helper()
 	o.Size, o.Binary = 3, cluster.Chosen(t)
 	c := cluster.New(t, o)
-	c.Members()[0].Become(cluster.At(t, server.Release(t)))
+	c.Members()[0].Become(cluster.At(t, server.Release(t, "1.0.0")))
 	c.StartAll()
 	return c
 }

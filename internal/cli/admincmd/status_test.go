@@ -51,7 +51,7 @@ func TestStatusOfSitesAndALostQuorum(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3})
 	all := c.Members()
-	all[0].Become(cluster.At(t, server.Release14(t)))
+	all[0].Become(cluster.At(t, server.Release(t, "1.4.0")))
 	all[0].Launch("--site", "fra")
 	all[1].Launch("--site", "fra")
 	all[2].Launch("--site", "oslo", "--avoid-leadership")

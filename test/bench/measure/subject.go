@@ -25,7 +25,7 @@ func (s Subject) isRelease() bool { return !s.isEtcd() && s.Name != record.Pando
 
 // LastRelease returns the path of the last release's binary, which it builds from git's history once.
 func LastRelease() (path string, err error) {
-	if failed := attempt(func() { path = server.Release16(&owner{}) }); failed != "" {
+	if failed := attempt(func() { path = server.LastRelease(&owner{}) }); failed != "" {
 		return "", fmt.Errorf("the last release: %s", failed)
 	}
 	return path, nil

@@ -176,20 +176,10 @@ func (l *life) binary(p program) cluster.Binary {
 		path := cmp.Or(os.Getenv("PANDO_LIVES_ETCD"), "etcd")
 		need.Test(l.t, need.Program(path))
 		return cluster.Binary{Path: path, Kind: cluster.Etcd3}
-	case release:
-		return cluster.Binary{Path: server.Release(l.t)}
-	case release11:
-		return cluster.Binary{Path: server.Release11(l.t)}
-	case release12:
-		return cluster.Binary{Path: server.Release12(l.t)}
-	case release14:
-		return cluster.Binary{Path: server.Release14(l.t)}
-	case release15:
-		return cluster.Binary{Path: server.Release15(l.t)}
-	case release16:
-		return cluster.Binary{Path: server.Release16(l.t)}
+	case current:
+		return cluster.Binary{Path: server.Build(l.t)}
 	}
-	return cluster.Binary{Path: server.Build(l.t)}
+	return cluster.Binary{Path: server.Release(l.t, string(p))}
 }
 
 // launch starts processes and waits for nothing.
@@ -199,10 +189,10 @@ func (l *life) launch(members ...*member) {
 		if l.stage.snapshots {
 			args = append(args, fmt.Sprint("--snapshot-count=", snapshotCount))
 		}
-		switch m.program {
-		case etcd: // by default it refuses membership changes for 5 s after a start
+		if m.program == etcd { // by default it refuses membership changes for 5 s after a start
 			args = append(args, "--strict-reconfig-check=false")
-		case current, release11, release12, release14, release15, release16:
+		}
+		if m.program.atLeast("1.1.0") {
 			args = append(args, "--corrupt-check-time=500ms")
 		}
 		if m.program == current {

@@ -6,22 +6,26 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/coreos/go-semver/semver"
 )
 
+// program is one of the constants below, or the version of an earlier release.
 type program string
 
 const (
-	etcd      program = "etcd"
-	release   program = "1.0.0"
-	release11 program = "1.1.0"
-	release12 program = "1.2.0"
-	release14 program = "1.4.0"
-	release15 program = "1.5.0"
-	release16 program = "1.6.0"
-	current   program = "this version"
-	mixed     program = "both versions"            // of a cluster during its upgrade from 1.0.0
-	beside    program = "etcd beside this version" // of a cluster until its move is finished
+	etcd    program = "etcd"
+	release program = "1.0.0"
+	current program = "this version"
+	mixed   program = "both versions"            // of a cluster during its upgrade from 1.0.0
+	beside  program = "etcd beside this version" // of a cluster until its move is finished
 )
+
+// atLeast reports whether p is the given release of Pando, or a later version.
+func (p program) atLeast(version string) bool {
+	v, err := semver.NewVersion(string(p))
+	return p == current || (err == nil && !v.LessThan(*semver.New(version)))
+}
 
 // stage is the part of a life's state that decides which steps can come next.
 type stage struct {

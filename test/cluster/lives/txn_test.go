@@ -18,9 +18,7 @@ func (l *life) allowTransactions(s step) {
 	l.transacts = !older && s.after(l.stage).program.transacts() && l.company == nil
 }
 
-func (p program) transacts() bool {
-	return slices.Contains([]program{current, release12, release14, release15, release16}, p)
-}
+func (p program) transacts() bool { return p.atLeast("1.2.0") }
 
 // transact makes several of a writer's changes in one v2 transaction. So no backup may have a part.
 func (w *writer) transact(d *directory) error {

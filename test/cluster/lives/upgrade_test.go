@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"pando/test/harness/server"
 )
 
 // TestUpgrade upgrades a cluster of 1.0.0 member by member, under load on both APIs, with
@@ -21,15 +23,20 @@ func TestUpgrade(t *testing.T) {
 	})
 }
 
-func TestUpgradeFrom11(t *testing.T) { upgradeFrom(t, release11) }
-func TestUpgradeFrom12(t *testing.T) { upgradeFrom(t, release12) }
-func TestUpgradeFrom14(t *testing.T) { upgradeFrom(t, release14) }
-func TestUpgradeFrom15(t *testing.T) { upgradeFrom(t, release15) }
-func TestUpgradeFrom16(t *testing.T) { upgradeFrom(t, release16) }
+// TestUpgradeFrom covers each release after 1.0.0.
+func TestUpgradeFrom(t *testing.T) {
+	for _, r := range server.Releases {
+		old := program(r.Version)
+		if old.atLeast("1.1.0") {
+			t.Run(r.Version, func(t *testing.T) { upgradeFrom(t, old) })
+		}
+	}
+}
 
 // upgradeFrom upgrades a cluster of a release member by member under the same load, and takes it
 // back. The members keep their command lines.
 func upgradeFrom(t *testing.T, old program) {
+	server.Release(t, string(old)) // skips before a cluster starts
 	thereAndBack := func(grow []step) []step {
 		return slices.Concat(
 			named("switch the share"),
@@ -53,11 +60,12 @@ func upgradeFrom(t *testing.T, old program) {
 	})
 }
 
-func TestBackTo11(t *testing.T) { backTo(t, release11) }
-func TestBackTo12(t *testing.T) { backTo(t, release12) }
+func TestBackTo11(t *testing.T) { backTo(t, "1.1.0") }
+func TestBackTo12(t *testing.T) { backTo(t, "1.2.0") }
 
 // backTo lets a release replay the whole log of a cluster that this version has founded.
 func backTo(t *testing.T, old program) {
+	server.Release(t, string(old)) // skips before a cluster starts
 	for name, managed := range map[string]bool{"plain": false, "self-managed": true} {
 		t.Run(name, func(t *testing.T) {
 			live(t, plan{

@@ -10,7 +10,7 @@ import (
 
 // TestMoveAmongTheLastRelease moves the only upgraded member. The others answer no greeting.
 func TestMoveAmongTheLastRelease(t *testing.T) {
-	release := server.Release11(t)
+	release := server.Release(t, "1.1.0")
 	network, a, b, c := threeMachines(t)
 	found(a, b, c)
 	stop(a, b, c)

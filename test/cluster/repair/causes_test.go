@@ -294,7 +294,7 @@ func TestWhatIsNotRepaired(t *testing.T) {
 	flipLog(t, m.Dir)
 	all[1].Stop()
 	release := t.TempDir() + "/pando" // which does not know the flag
-	server.WriteProgram(t, release, "#!/bin/bash\nexec "+server.Release11(t)+` "${@/--repair/--enable-v2}"`)
+	server.WriteProgram(t, release, "#!/bin/bash\nexec "+server.Release(t, "1.1.0")+` "${@/--repair/--enable-v2}"`)
 	all[1].Become(cluster.Binary{Path: release})
 	all[1].Start()
 	refused(t, m, "earlier release")

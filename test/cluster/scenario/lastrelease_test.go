@@ -14,7 +14,7 @@ import (
 // Afterwards the member must serve without a quorum, and vote, as any member does.
 func TestBlankDirectoryCatchesUpUnderRelease14(t *testing.T) {
 	t.Parallel()
-	old := cluster.At(t, server.Release14(t))
+	old := cluster.At(t, server.Release(t, "1.4.0"))
 	c := cluster.Start(t, cluster.Options{Size: 3, Binary: old, Insist: true})
 	m, other := c.Members()[0], c.Members()[1]
 	other.MustPut("/k", "kept")

@@ -14,7 +14,9 @@ import (
 // member runs another program, which may answer a roll call with nothing but its member list.
 func TestLateFounderVotesForAnotherProgram(t *testing.T) {
 	t.Parallel()
-	for name, program := range map[string]func(testing.TB) string{"etcd 2.3": need.Etcd238, "1.1.0": server.Release11, "1.5.0": server.Release15} {
+	for name, program := range map[string]func(testing.TB) string{
+		"etcd 2.3": need.Etcd238, "1.1.0": server.ReleaseFunc("1.1.0"), "1.5.0": server.ReleaseFunc("1.5.0"),
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.At(t, program(t))})

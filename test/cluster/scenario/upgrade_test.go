@@ -15,7 +15,7 @@ import (
 // The v3 API is refused until the last one is. After its first write, a member of the old version is refused, on its directory and as a
 // new one, and the cluster goes on.
 func TestUpgradeToV3(t *testing.T) {
-	old, fresh := cluster.At(t, server.ReleaseBeforeV3(t)), cluster.At(t, "")
+	old, fresh := cluster.At(t, server.Release(t, server.BeforeV3)), cluster.At(t, "")
 	c := cluster.Start(t, cluster.Options{Size: 3, Binary: old, Args: []string{"--snapshot-count", "100", "--event-history", "50000"}})
 	r := newRig(t, c, 0, c.Members())
 	defer r.end()

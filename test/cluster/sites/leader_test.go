@@ -167,7 +167,7 @@ func TestOtherProgramsAreHandedTheLeadership(t *testing.T) {
 	t.Parallel()
 	t.Run("1.3.0", func(t *testing.T) {
 		t.Parallel()
-		handsOverTo(t, cluster.At(t, server.Release13(t)))
+		handsOverTo(t, cluster.At(t, server.Release(t, "1.3.0")))
 	})
 	t.Run("etcd", func(t *testing.T) {
 		t.Parallel()

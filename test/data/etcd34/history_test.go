@@ -25,7 +25,7 @@ func TestSnapshotWithShortHistory(t *testing.T) {
 			server.Do(t, pando.Endpoint, http.MethodPut, keys.Path("/k"), "refresh", "true", "ttl", "3600")
 		}
 		stop(t, pando)
-		for _, binary := range []string{etcd, server.Release11(t)} {
+		for _, binary := range []string{etcd, server.Release(t, "1.1.0")} {
 			o := server.Options{Binary: binary, Dir: copied(t, pando.Dir), Args: v2}
 			if binary == etcd {
 				writeBackend(t, o.Dir)

@@ -83,7 +83,9 @@ func TestMemberBehindAtTakeover(t *testing.T) {
 // v3 API. The last release sends a new member that log.
 func TestMemberJoinsAfterTakeover(t *testing.T) {
 	t.Parallel()
-	for name, leader := range map[string]func(testing.TB) string{"this version": server.Build, "release": server.Release} {
+	for name, leader := range map[string]func(testing.TB) string{
+		"this version": server.Build, "release": server.ReleaseFunc("1.0.0"),
+	} {
 		t.Run(name, func(t *testing.T) {
 			c := etcdCluster(t, 1)
 			first := c.Members()[0]
@@ -107,9 +109,9 @@ func TestMemberWithoutKeysStops(t *testing.T) {
 	c := etcdCluster(t, 1)
 	first := c.Members()[0]
 	putV3(t, first, "etcd", 3)
-	exchange(t, c, server.Release(t))
+	exchange(t, c, server.Release(t, "1.0.0"))
 	added := c.Add(first)
-	added.Become(cluster.At(t, server.Release(t)))
+	added.Become(cluster.At(t, server.Release(t, "1.0.0")))
 	added.Start()
 	added.AwaitLog("snapshot written")
 	added.Become(cluster.At(t, ""))

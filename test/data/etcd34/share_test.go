@@ -76,7 +76,7 @@ func TestEtcdIsLockedOutAfterKill(t *testing.T) {
 	server.Pando(t, "backup", "--data-dir", s.Dir, "--backup-dir", copied)
 	refusedByEtcd(t, copied)
 
-	whole(server.Release(t)) // which writes no snapshot at its stop
+	whole(server.Release(t, "1.0.0")) // which writes no snapshot at its stop
 	refusedByEtcd(t, s.Dir)
 	whole("")
 	whole(etcd)

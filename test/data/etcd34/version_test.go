@@ -92,7 +92,7 @@ func killAhead(t *testing.T, c *cluster.Cluster) {
 // follower must not take the v3 API for one that has yet to be opened.
 func TestLateVersionOfTheRelease(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 2, Binary: cluster.At(t, server.Release(t))})
+	c := cluster.Start(t, cluster.Options{Size: 2, Binary: cluster.At(t, server.Release(t, "1.0.0"))})
 	old, upgraded := c.Members()[0], c.Members()[1]
 	putV3(t, old, "k", 1)
 	protectV2(t, old)

@@ -112,7 +112,7 @@ func TestFallocateKeepsNothing(t *testing.T) {
 			"-e trace=fallocate -e inject=fallocate:retval=0 '"+binary+"' \"$@\"\n")
 		return script
 	}
-	stuck := server.Start(t, server.Options{Binary: asOnZFS(server.Release(t)), Args: append(quick, "--enable-v3")})
+	stuck := server.Start(t, server.Options{Binary: asOnZFS(server.Release(t, "1.0.0")), Args: append(quick, "--enable-v3")})
 	c := connect(t, stuck)
 	if _, err := c.Put(c.ctx, "waiting", "1"); err == nil {
 		t.Fatal("the release has not paused")

@@ -106,7 +106,7 @@ func TestScrubHeals(t *testing.T) {
 			if next := c.put(t, s, "/after", "1"); next != index+1 {
 				t.Errorf("index %d follows %d", next, index)
 			}
-			for _, binary := range []string{server.Build(t), server.Release11(t)} {
+			for _, binary := range []string{server.Build(t), server.ReleaseOrLast(t, "1.1.0")} {
 				s.Kill()
 				s = server.Start(t, server.Options{Dir: s.Dir, Binary: binary})
 				c.served(t, s, index)
@@ -236,7 +236,7 @@ func TestNoFalseAlarmAfterOthers(t *testing.T) {
 	c.load(1, 100)
 	flipIn(t, newestLog(t, s.Dir), "precious")
 	s.AwaitLog(t, "healed the damage")
-	for _, other := range []server.Options{{Binary: "etcd", Args: []string{"--enable-v2"}}, {Binary: server.Release11(t)}} {
+	for _, other := range []server.Options{{Binary: "etcd", Args: []string{"--enable-v2"}}, {Binary: server.Release(t, "1.1.0")}} {
 		for _, defragment := range []bool{false, true} {
 			c.must(nil, s.Stop())
 			other.Dir = s.Dir

@@ -16,7 +16,7 @@ import (
 // cluster does. Each removes the other's chains, and restores from them.
 func TestBucketSharedWith13(t *testing.T) {
 	t.Parallel()
-	b, old := bucket.Start(t), server.Release13(t)
+	b, old := bucket.Start(t), server.Release(t, "1.3.0")
 	o := server.Options{Dir: t.TempDir(), Peer: server.FreeAddr(t), Client: server.FreeAddr(t)}
 	write := func(binary, value string, flags ...string) *server.Server {
 		o.Binary, o.Args = binary, b.Flags(flags...)

@@ -163,7 +163,7 @@ func TestOddKeysStayText(t *testing.T) {
 
 func TestThePresentOfAnOlderServerIsNotThePast(t *testing.T) {
 	t.Parallel()
-	o := server.Options{Binary: server.Release(t), Client: server.FreeAddr(t)}
+	o := server.Options{Binary: server.Release(t, "1.0.0"), Client: server.FreeAddr(t)}
 	s := server.Start(t, o)
 	u := connect(t, s.Endpoint)
 	index := u.set("/d/a", "old")

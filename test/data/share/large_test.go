@@ -134,7 +134,7 @@ func TestStepsSurviveKills(t *testing.T) {
 func TestWithRelease(t *testing.T) {
 	c := cluster.New(t, cluster.Options{Size: 2, Binary: cluster.Chosen(t)})
 	old, current := c.Members()[0], c.Members()[1]
-	old.Become(cluster.At(t, server.Release(t)))
+	old.Become(cluster.At(t, server.Release(t, "1.0.0")))
 	c.StartAll()
 	v3 := content.Connect(t, current.Endpoint)
 	fill(t, v3, many/2)
@@ -159,7 +159,7 @@ func TestRefusalAndDowngrade(t *testing.T) {
 	}
 	server.Put(t, s.Endpoint, "/s", "there is no directory")
 	s.Kill()
-	server.Launch(t, server.Options{Dir: s.Dir, Binary: server.Release(t)}).Exits(t, 1, "cannot be applied")
+	server.Launch(t, server.Options{Dir: s.Dir, Binary: server.Release(t, "1.0.0")}).Exits(t, 1, "cannot be applied")
 }
 
 // BenchmarkBegin reports the longest wait of a write while 200,000 keys begin to be shared.

@@ -7,15 +7,25 @@ import (
 	"testing"
 )
 
-// Long keeps one slow test out of `make test`, as the build tag long does with a file. The test
-// runs with that tag, and under the race detector. The call has to be the first line of a
-// top-level test, where the Makefile looks for it.
+// Long keeps one slow test out of `make test`, as the build tag long does with a file.
 func Long(t testing.TB) {
 	t.Helper()
-	if !builtWith("-tags", "long") && !builtWith("-race", "true") {
+	if !builtWith("-tags", "long") {
 		t.Skip(Mark + "takes long (make test-long, or go test -tags long)")
 	}
 }
+
+// Full keeps a long test out of CI, although CI runs its folder. The test runs with the build tag
+// full, which `make test-long` and `make test-NAME` set.
+func Full(t testing.TB) {
+	t.Helper()
+	if !IsFull() {
+		t.Skip(Mark + "runs before a release (make test-long, or go test -tags long,full)")
+	}
+}
+
+// IsFull reports whether the test was built with the tag full.
+func IsFull() bool { return builtWith("-tags", "full") }
 
 // NoRaceDetector skips a long test of one goroutine under the race detector, which would slow it
 // down ten times and could find nothing. CI also runs it without the detector.

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"pando/test/harness/environ"
-	"pando/test/harness/need"
 )
 
 // Package returns the path of the .deb that PANDO_TEST_PACKAGE names, or else of the one that
@@ -25,19 +24,11 @@ func Package(t testing.TB) string {
 // once for all checkouts. Without that commit the test is skipped, as by Release.
 func Package13(t testing.TB) string {
 	t.Helper()
-	const commit = "c3f6ee4b5a21fd801a34c1ff3b88f8b1381db62d"
+	commit, gitDir := commitOf(t, "1.3.0"), built(t, repository)
 	return built(t, func() (string, error) {
-		root, err := moduleRoot()
-		if err != nil {
-			return "", err
-		}
-		repository := "--git-dir=" + filepath.Join(root, ".git")
-		if exec.Command("git", repository, "cat-file", "-e", commit).Run() != nil {
-			t.Skipf("%sneeds git and commit %.7s (git fetch --unshallow)", need.Mark, commit)
-		}
 		return makePackage(commit, `[ ! -e pando.deb ] || exit 0
 			rm -rf source; mkdir source; git "$1" archive "$2" | tar -x -C source
-			release source; rm -r source`, repository, commit)
+			release source; rm -r source`, gitDir, commit)
 	})
 }
 

@@ -13,71 +13,79 @@ import (
 	"pando/test/harness/need"
 )
 
-// Release returns the path of the binary of Pando 1.0.0: the one that PANDO_TEST_RELEASE names, or
-// else one built from this repository's history. It skips the test, also on CI, if the history
-// lacks the commit, as a shallow clone or a source archive does.
-func Release(t testing.TB) string {
-	t.Helper()
-	return released(t, "9a633d600b65a801a85f07c75a06e415a945b123", "PANDO_TEST_RELEASE")
+// BeforeV3 stands for the version of the Pando without the v3 API, which had no number.
+const BeforeV3 = "(devel)"
+
+// Releases lists the earlier releases, oldest first. CI builds only 1.0.0 and the last row, so a new
+// row does not make CI longer.
+var Releases = []struct{ Version, Commit string }{
+	{BeforeV3, "1c6082699bfea22ac02088c1b62f6461eec16f0c"},
+	{"1.0.0", "9a633d600b65a801a85f07c75a06e415a945b123"},
+	{"1.1.0", "6f52ae98c406c21ac567db1b00e858aaba522746"},
+	{"1.2.0", "413639de671d9595d49d3b0948ccb6db4248ff31"},
+	{"1.3.0", "c3f6ee4b5a21fd801a34c1ff3b88f8b1381db62d"},
+	{"1.4.0", "bac0344bdb225ca9526785338cf6aa5d02e499da"},
+	{"1.5.0", "a091e206e0f9402cdb5c542d8c53aadfce1b5781"},
+	{"1.6.0", "2f51183a15ae6f5236d002d2a8553feab8d4631e"},
+	{"1.7.0", "4094cf3b23e3dcee58ce87856a8284f33b558793"},
 }
 
-// Release11 is Release for Pando 1.1.0, which PANDO_TEST_RELEASE_1_1 names.
-func Release11(t testing.TB) string {
+func lastVersion() string { return Releases[len(Releases)-1].Version }
+
+// Release returns the path of an earlier release's binary, which is built from this repository's
+// history. A test of a release that CI does not build is skipped without the build tag full.
+func Release(t testing.TB, version string) string {
 	t.Helper()
-	return released(t, "6f52ae98c406c21ac567db1b00e858aaba522746", "PANDO_TEST_RELEASE_1_1")
+	if version != "1.0.0" && version != lastVersion() {
+		need.Full(t)
+	}
+	commit := commitOf(t, version)
+	return built(t, func() (string, error) { return cachedCommit(commit) })
 }
 
-// Release12 is Release for Pando 1.2.0, which PANDO_TEST_RELEASE_1_2 names.
-func Release12(t testing.TB) string {
+// LastRelease is Release for the newest release.
+func LastRelease(t testing.TB) string {
 	t.Helper()
-	return released(t, "413639de671d9595d49d3b0948ccb6db4248ff31", "PANDO_TEST_RELEASE_1_2")
+	return Release(t, lastVersion())
 }
 
-// Release13 is Release for Pando 1.3.0, which PANDO_TEST_RELEASE_1_3 names.
-func Release13(t testing.TB) string {
+// ReleaseOrLast is Release with the build tag full, and LastRelease without that tag. It keeps a
+// test in CI whose main subject is not the old release.
+func ReleaseOrLast(t testing.TB, version string) string {
 	t.Helper()
-	return released(t, "c3f6ee4b5a21fd801a34c1ff3b88f8b1381db62d", "PANDO_TEST_RELEASE_1_3")
+	if need.IsFull() {
+		return Release(t, version)
+	}
+	return LastRelease(t)
 }
 
-// Release14 is Release for Pando 1.4.0, which PANDO_TEST_RELEASE_1_4 names.
-func Release14(t testing.TB) string {
-	t.Helper()
-	return released(t, "bac0344bdb225ca9526785338cf6aa5d02e499da", "PANDO_TEST_RELEASE_1_4")
+// ReleaseFunc puts off the call of Release, for a table whose rows run as subtests.
+func ReleaseFunc(version string) func(testing.TB) string {
+	return func(t testing.TB) string { return Release(t, version) }
 }
 
-// Release15 is Release for Pando 1.5.0, which PANDO_TEST_RELEASE_1_5 names.
-func Release15(t testing.TB) string {
+// commitOf returns a release's commit. A shallow clone and a source archive lack the commit, which
+// counts as a missing tool.
+func commitOf(t testing.TB, version string) string {
 	t.Helper()
-	return released(t, "a091e206e0f9402cdb5c542d8c53aadfce1b5781", "PANDO_TEST_RELEASE_1_5")
-}
-
-// Release16 is Release for Pando 1.6.0, which PANDO_TEST_RELEASE_1_6 names.
-func Release16(t testing.TB) string {
-	t.Helper()
-	return released(t, "2f51183a15ae6f5236d002d2a8553feab8d4631e", "PANDO_TEST_RELEASE_1_6")
-}
-
-// ReleaseBeforeV3 is Release for the Pando without the v3 API, which PANDO_TEST_BEFORE_V3 names.
-func ReleaseBeforeV3(t testing.TB) string {
-	t.Helper()
-	return released(t, "1c6082699bfea22ac02088c1b62f6461eec16f0c", "PANDO_TEST_BEFORE_V3")
-}
-
-var errNoCommit = errors.New("the history lacks the commit")
-
-func released(t testing.TB, commit, variable string) string {
-	t.Helper()
-	return built(t, func() (string, error) {
-		if path := os.Getenv(variable); path != "" {
-			return filepath.Abs(path)
+	for _, r := range Releases {
+		if r.Version != version {
+			continue
 		}
-		path, err := cachedCommit(commit)
-		if errors.Is(err, errNoCommit) {
-			t.Skipf("%sneeds git and commit %.7s (git fetch --unshallow, or %s=path of its binary)",
-				need.Mark, commit, variable)
+		if exec.Command("git", built(t, repository), "cat-file", "-e", r.Commit).Run() != nil {
+			need.Test(t, "needs git and the commits of earlier releases (git fetch --unshallow)")
 		}
-		return path, err
-	})
+		return r.Commit
+	}
+	t.Fatalf("there is no release %q", version)
+	return ""
+}
+
+// repository returns the flag that shows git this repository. git does not discover a repository of
+// another user, but it reads one that is named.
+func repository() (string, error) {
+	root, err := moduleRoot()
+	return "--git-dir=" + filepath.Join(root, ".git"), err
 }
 
 // cachedCommit returns the binary of a commit. All checkouts share it: the first process builds
@@ -108,14 +116,9 @@ func cachedCommit(commit string) (string, error) {
 
 // compileCommit builds a commit beside path. The binary is synced before it gets that name.
 func compileCommit(commit, path string) error {
-	root, err := moduleRoot()
+	gitDir, err := repository()
 	if err != nil {
 		return err
-	}
-	// git does not discover a repository of another user, but it reads one that is named.
-	repository := "--git-dir=" + filepath.Join(root, ".git")
-	if exec.Command("git", repository, "cat-file", "-e", commit).Run() != nil {
-		return errNoCommit
 	}
 	source := path + ".source"
 	if err := errors.Join(os.RemoveAll(source), os.Mkdir(source, 0o700)); err != nil {
@@ -123,7 +126,7 @@ func compileCommit(commit, path string) error {
 	}
 	defer os.RemoveAll(source)
 	for _, args := range [][]string{
-		{"git", repository, "archive", "--output=source.tar", commit},
+		{"git", gitDir, "archive", "--output=source.tar", commit},
 		{"tar", "-xf", "source.tar"},
 		{"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", "pando", "."},
 		{"sync", "pando"},

@@ -81,7 +81,7 @@ func TestFiveReplicasUpgradeWithoutOne(t *testing.T) {
 }
 
 func TestUpgradeFromTheLastRelease(t *testing.T) {
-	binary, old := server.Release12(t), t.TempDir()
+	binary, old := server.Release(t, "1.2.0"), t.TempDir()
 	sh.Must(t, "git --git-dir .git archive 413639d:packaging/helm/pando | tar -xC "+old)
 	useNode(t)
 	sh.Must(t, `mkdir -p image/bin; cd image; cp `+binary+` pando; ln -s /pando bin/etcdctl

@@ -49,7 +49,7 @@ func TestWatchOutlivesAChangeOfCA(t *testing.T) {
 // Each release waits for the other, in both orders.
 func TestLocksExcludeRelease16(t *testing.T) {
 	s := server.Start(t, server.Options{})
-	old, current := server.Release16(t), server.Build(t)
+	old, current := server.Release(t, "1.6.0"), server.Build(t)
 	for line, sign := range map[string]string{"lock --ttl 1h l": "/_locks/l/", "elect --ttl 1h /k leading": "leading"} {
 		start := func(program string) *server.Server {
 			return server.LaunchCommand(t, program, exec.Command(program, strings.Fields(patient+"-C "+s.Endpoint+" "+line)...))

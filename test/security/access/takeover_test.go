@@ -63,7 +63,7 @@ func TestTakeoverKeepsV2On(t *testing.T) {
 		},
 		"the release served it": func(g *rig) *rig {
 			g.protect("v3")
-			return g.again(server.Release(g.t))
+			return g.again(server.Release(g.t, "1.0.0"))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestTakeoverKeepsV2On(t *testing.T) {
 
 func TestShareThatTheReleaseLeftOpen(t *testing.T) {
 	t.Parallel()
-	g := shared(t, server.Release(t))
+	g := shared(t, server.Release(t, "1.0.0"))
 	g.protect("v3")
 	g.want(200, stranger, "GET /v2/keys/top/s/a")
 	g.again("", "--self").closedInV2()
@@ -203,7 +203,7 @@ func TestTakeoverKeepsComparingAddresses(t *testing.T) {
 	o.Dir = ""
 	g = etcd(t, o, flags...)
 	o.Dir = g.Dir
-	for _, o.Binary = range []string{server.Release(t), ""} {
+	for _, o.Binary = range []string{server.Release(t, "1.0.0"), ""} {
 		_ = g.Stop()
 		if g = start(t, o, flags...); !admits(g, elsewhere) {
 			t.Errorf("%q refuses a peer that the release admitted", o.Binary)
@@ -245,7 +245,7 @@ func TestTakeoverThatDropsTheTLSOfAFile(t *testing.T) {
 
 	// The first release has run etcd's directory, and a new directory, with these settings.
 	for _, dir := range []string{g.Dir, ""} {
-		start(t, server.Options{Binary: server.Release(t), Dir: dir}, flags...).again("", flags...)
+		start(t, server.Options{Binary: server.Release(t, "1.0.0"), Dir: dir}, flags...).again("", flags...)
 	}
 }
 

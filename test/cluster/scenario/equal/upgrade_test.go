@@ -26,7 +26,7 @@ func etcd(t *testing.T) cluster.Binary {
 
 // leftWithoutKeys has 1.0.0 take etcd over and add two members, which get no v3 keys.
 func leftWithoutKeys(t *testing.T) (c *cluster.Cluster, keeper *cluster.Member, joined []*cluster.Member) {
-	release := cluster.At(t, server.Release(t))
+	release := cluster.At(t, server.Release(t, "1.0.0"))
 	c, all := withKeys(t, cluster.Options{Size: 1, Binary: etcd(t), Insist: true})
 	keeper = all[0]
 	keeper.Stop()
