@@ -70,8 +70,9 @@ func ExactlyOne(given ...bool) bool {
 	return first >= 0 && !slices.Contains(given[first+1:], true)
 }
 
-// negative is what looks like a flag and is a value: `set /a -5`.
-var negative = regexp.MustCompile(`^-[0-9.]+$`)
+// dashedValue matches a word that begins with a dash but cannot be a flag: a negative number, PEM,
+// or a list or document in YAML.
+var dashedValue = regexp.MustCompile(`^(-[0-9.]+$|----|(-|---)(\s|$))`)
 
 // ParseWords reads flags wherever they stand, and returns the other words. Flags end at "--". If rest is
 // positive, they also end at the first word after rest words, which begins another command line.
@@ -82,7 +83,7 @@ func (f *Set) ParseWords(args []string, rest int) (words []string, err error) {
 		case word == "--":
 			f.WordsAfterDashes = len(args) - 1
 			return append(words, args[1:]...), nil
-		case strings.HasPrefix(word, "-") && word != "-" && !negative.MatchString(word):
+		case strings.HasPrefix(word, "-") && !dashedValue.MatchString(word):
 			n := Length(f.FlagSet, args)
 			if err := f.Parse(args[:n]); err != nil {
 				return nil, err
