@@ -95,6 +95,28 @@ func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w 
 	return ErrDenied
 }
 
+// Identify returns the user whom a request comes from, and the existing roles that AllowKey tries for
+// that request. The user is empty for a guest. The errors are those of AllowKey.
+func (s *Service) Identify(ctx context.Context, v *store.View, c Credentials) (user string, roles []Role, err error) {
+	t := s.table(v)
+	var names []string
+	if c.Anonymous {
+		names = append(names, GuestName)
+	}
+	a, err := s.login(ctx, t, c)
+	if err == nil {
+		user, names = a.User.User, append(names, a.Roles...)
+	} else if !c.Anonymous {
+		return "", nil, err
+	}
+	for _, name := range unique(names) {
+		if role := t.role(name); role != nil {
+			roles = append(roles, Role{Role: role.Role, Permissions: role.Permissions})
+		}
+	}
+	return user, roles, nil
+}
+
 // GuestReaches reports whether the role guest may read or write anything in a directory.
 func (s *Service) GuestReaches(v *store.View, dir string) bool {
 	guest := s.table(v).role(GuestName)

@@ -3,9 +3,8 @@ info:
   title: Pando
   version: "2"
   description: |
-    Keys, raw values, transactions, members and health in Pando's v2 API. Every member serves this
-    file at `/openapi.yaml`. The page reference/api.md of the manual
-    has the details.
+    Keys, raw values, transactions, members, health and the caller's rights in Pando's v2 API. Every
+    member serves this file at `/openapi.yaml`. The page reference/api.md of the manual has the details.
 
     Give a key without its leading slash, as in `app/db/host`. A client may send the other slashes
     as `%2F`. Later releases may add fields to a response.
@@ -322,6 +321,24 @@ paths:
       summary: Remove a member
       responses: *memberResponses
 
+  /v2/auth/self:
+    get:
+      operationId: getCaller
+      tags: [auth]
+      summary: Get your own name and roles
+      responses:
+        "200":
+          description: The caller. Without a password, the roles include `guest`, if it exists.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Caller"}
+        "401":
+          description: The name or the password is wrong.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/MemberError"}
+        5XX: {$ref: "#/components/responses/MemberFailed"}
+
   /health:
     get:
       operationId: getHealth
@@ -602,6 +619,26 @@ components:
         message: {type: string}
         cause: {type: string}
         index: {type: integer, format: int64}
+    Caller:
+      type: object
+      required: [enabled, user, roles]
+      properties:
+        enabled: {type: boolean, description: Whether the v2 API has authentication turned on.}
+        user: {type: string, description: "The name is empty for a guest, and while authentication is off."}
+        roles: {type: array, items: {$ref: "#/components/schemas/Role"}}
+    Role:
+      type: object
+      required: [role, permissions]
+      properties:
+        role: {type: string}
+        permissions:
+          type: object
+          properties:
+            kv:
+              type: object
+              properties:
+                read: {type: array, nullable: true, items: {type: string}}
+                write: {type: array, nullable: true, items: {type: string}}
     Member:
       type: object
       required: [id, name, peerURLs, clientURLs]

@@ -2,7 +2,11 @@ package httpapi_test
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,6 +49,8 @@ func mayRequest(p access.Passwords, login, request string) bool {
 		return true
 	case is(`/v2/(keys|raw)`):
 		return !p.V2 || root2
+	case is(`/v2/auth/self`):
+		return !p.V2 || !strings.HasSuffix(login, ":v3")
 	case is(`/v2/auth`):
 		return root2 || root3 && !p.V2
 	}
@@ -107,6 +113,27 @@ func TestEveryRouteHasItsGuard(t *testing.T) {
 					}
 				}
 			}
+		}
+	}
+}
+
+// A connection may outlive the revocation of its certificate.
+func TestSelfNamesOnlyCertificatesThatCount(t *testing.T) {
+	g := apitest.NewAuthRig(t)
+	for _, c := range []struct {
+		generation, user string
+		ignored          bool
+	}{{"current", "u", false}, {"revoked", "", false}, {"current", "", true}} {
+		guard := access.New(access.Options{
+			Member: g.Member, V2: g.Users, IgnoreCertificates: c.ignored,
+			Vouches: func(_ *store.View, _, generation string) bool { return generation == "current" },
+		})
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/v2/auth/self", nil)
+		leaf := &x509.Certificate{Subject: pkix.Name{CommonName: "u", SerialNumber: c.generation}}
+		r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{leaf}}}
+		httpapi.New(g.Member, httpapi.Options{Guard: guard}).ServeHTTP(w, r)
+		if !strings.Contains(w.Body.String(), `"user":"`+c.user+`"`) {
+			t.Errorf("%+v: %s", c, w.Body)
 		}
 	}
 }

@@ -115,6 +115,39 @@ func (a *Auth) ServeEnable(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// selfDocument says who a caller is.
+type selfDocument struct {
+	Enabled bool        `json:"enabled"`
+	User    string      `json:"user"`
+	Roles   []auth.Role `json:"roles"`
+}
+
+// ServeSelf tells callers their own name and roles. While v2 has no passwords, it checks none.
+func (a *Auth) ServeSelf(w http.ResponseWriter, r *http.Request) error {
+	if err := a.Gate.AwaitState(w, r); err != nil {
+		return err
+	}
+	var self selfDocument
+	_, err := a.Gate.Authorize(access.WithV2Users, func(v *store.View, now access.State) (err error) {
+		self = selfDocument{Enabled: now.V2}
+		if now.V2 {
+			self.User, self.Roles, err = a.Gate.Guard.Identify(wire.DetachedContext(r), v, gate.CredentialsOf(r))
+		}
+		return err
+	})
+	if err != nil {
+		a.Gate.RecordRefusal(r, a.Gate.Count(r, ""), nil, err)
+		return err
+	}
+	if self.Roles == nil {
+		self.Roles = []auth.Role{}
+	}
+	setClusterID(w, a.ClusterID)
+	w.Header().Set("Cache-Control", "no-store") // a cache cannot tell one certificate from another
+	wire.WriteJSON(w, http.StatusOK, self)
+	return nil
+}
+
 // userDocument is a user as it is shown.
 type userDocument struct {
 	User  string      `json:"user"`

@@ -23,6 +23,7 @@ func TestOpenAPIHasMembersAndProbes(t *testing.T) {
 	api.Expect("GET,POST /v2/members", nil)
 	api.Expect("GET /v2/members/leader", nil)
 	api.Expect("PUT,DELETE /v2/members/{id}", nil)
+	api.Expect("GET /v2/auth/self", nil)
 	api.Expect("GET /health", namesIn(t, "health.go", fromQuery))
 	api.Expect("GET /livez", namesIn(t, "probes.go", fromQuery))
 	api.Expect("GET /readyz", namesIn(t, "probes.go", fromQuery))

@@ -158,9 +158,7 @@ func (g *Guard) CatchUp(ctx context.Context) error {
 // Allow decides about a client that shows a password or a certificate. want is what the request
 // asks of a v2 key; it counts for User and UserOrGuest. The errors are those of package auth.
 func (g *Guard) Allow(ctx context.Context, v *store.View, need Need, c auth.Credentials, want auth.Want) error {
-	if g.o.IgnoreCertificates || g.revoked(v, c) {
-		c.Certified = ""
-	}
+	c = g.trusted(v, c)
 	switch need {
 	case Anybody:
 		return nil
@@ -173,6 +171,19 @@ func (g *Guard) Allow(ctx context.Context, v *store.View, need Need, c auth.Cred
 		return g.allowRootV3(ctx, v, c, need == EitherRoot)
 	}
 	return auth.ErrDenied
+}
+
+// Identify returns the v2 user and the roles by which Allow decides about a client's requests for keys.
+func (g *Guard) Identify(ctx context.Context, v *store.View, c auth.Credentials) (user string, roles []auth.Role, err error) {
+	return g.o.V2.Identify(ctx, v, g.trusted(v, c))
+}
+
+// trusted drops a certificate that does not stand for a login.
+func (g *Guard) trusted(v *store.View, c auth.Credentials) auth.Credentials {
+	if g.o.IgnoreCertificates || g.revoked(v, c) {
+		c.Certified = ""
+	}
+	return c
 }
 
 // AllowRootV2 is Allow for a client of the v3 API that has to be v2's root.

@@ -56,6 +56,7 @@ func TestAdditionsMatchTheDescription(t *testing.T) {
 		{"GET /health?serializable=true", "", 200},
 		{"GET /livez", "", 200},
 		{"GET /readyz?verbose=true&exclude=linearizable_read", "", 200},
+		{"GET /v2/auth/self", "", 200},
 	} {
 		method, target, _ := strings.Cut(c.request, " ")
 		reply := send(t, s, method, target, c.body)
@@ -66,6 +67,14 @@ func TestAdditionsMatchTheDescription(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+func TestRolesMatchTheDescription(t *testing.T) {
+	s := server.Start(t, server.Options{})
+	server.Send(t, "PUT", s.Endpoint+"/v2/auth/users/root", `{"user":"root","password":"r"}`)
+	server.Send(t, "PUT", s.Endpoint+"/v2/auth/roles/guest", `{"role":"guest","permissions":{"kv":{"read":["/a"]}}}`)
+	server.Send(t, "PUT", s.Endpoint+"/v2/auth/enable", "")
+	must.Succeed(t, Check("GET", "/v2/auth/self", send(t, s, "GET", "/v2/auth/self", "")))
 }
 
 func TestWrongResponsesAreRefused(t *testing.T) {

@@ -62,9 +62,16 @@ func TestCertificatesAsLogins(t *testing.T) {
 	root.protectV3(stranger)
 	ann.want(401, stranger, "GET /v2/snapshot")
 	root.protectV2(stranger) // as v3's root
+	ann.isTakenFor(stranger, "ann", roleApp+","+roleGuest)
 	root.want(200, stranger, "DELETE /v2/auth/roles/guest")
 	ann.want(201, stranger, "PUT /v2/keys/a value=1")
 	ann.want(401, stranger, "GET /v2/auth/users")
+	ann.isTakenFor(stranger, "ann", roleApp)
+	ann.isTakenFor(root2, "root", roleRoot)
+	ann.isTakenFor(stranger, "", "", "X-Forwarded-For", "192.0.2.1")
+	ann.isTakenFor(stranger, "", "", "Forwarded", "for=192.0.2.1")
+	root.with(ca.Client(ca.Sign(t, certs.Leaf{Name: "nobody"}))).isTakenFor(stranger, "", "")
+	ann.want(401, "ann:wrong", getSelf)
 	ann.want(401, "ann:wrong", "GET /v2/keys/a")
 	ann.want(401, stranger, "GET /v2/keys/a", "X-Forwarded-For", "192.0.2.1")
 	ann.want(401, stranger, "POST /v2/keys/d value=1", "Origin", ann.Endpoint)
@@ -79,6 +86,10 @@ func TestCertificatesAsLogins(t *testing.T) {
 	certs.Copy(t, list, ca.Revoke(t, hers))
 	if _, err := io.ReadAll(revoked.Body); err == nil || root.ctx.Err() != nil {
 		t.Fatalf("the connection of a revoked certificate was not cut: %v", err)
+	}
+	if answer, err := ann.open(stranger, getSelf); err == nil {
+		answer.Body.Close()
+		t.Errorf("a revoked certificate gets %s", answer.Status)
 	}
 	root.want(200, stranger, "PUT /v2/keys/a value=2")
 	root.ok(io.ReadAll(kept.Body))

@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -225,6 +226,26 @@ func (r restriction) beginWaits(client caller) (check func()) {
 		waiting.Wait()
 		g.ok(nil, g.ctx.Err())
 	}
+}
+
+// docs/reference/security.md warns of these rights.
+func TestWhatARightToADirectoryImplies(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.want(201, stranger, "PUT /v2/keys/cfg/two value=secret")
+	g.protect("v2")
+	g.narrowV2("app", "/cfg", "/cfg")
+	g.want(401, ann2, "GET /v2/keys/cfg/two")
+	if listing := g.want(200, ann2, "GET /v2/keys/cfg"); !strings.Contains(listing, "secret") {
+		t.Errorf("the listing is %s", listing)
+	}
+	g.want(401, ann2, "DELETE /v2/keys/cfg?recursive=true")
+	g.want(200, ann2, "PUT /v2/keys/cfg dir=true&prevExist=true&ttl=1")
+	server.Until(t, "the key has expired", func() bool {
+		status, _ := g.as(root2).send("GET /v2/keys/cfg/two", ".")
+		return status == 404
+	})
 }
 
 // The client may list /shut, but not read what is below. No parameter may let a change there show.
