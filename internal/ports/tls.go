@@ -16,6 +16,7 @@ import (
 	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/datadir"
+	"pando/internal/endpoint"
 	"pando/internal/guard/access"
 	"pando/internal/host"
 	"pando/metrics"
@@ -138,7 +139,7 @@ func (p *Ports) PeerClient(dialTimeout time.Duration) *http.Client {
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	transport := p.peers.certs.Transport(host.Dialer(p.network, dialer))
 	transport.DisableKeepAlives = true
-	return &http.Client{Transport: transport}
+	return &http.Client{Transport: transport, CheckRedirect: endpoint.KeepLogin}
 }
 
 // EarlyPeerClient is PeerClient before the ports are bound, for a member that is not self-managed.

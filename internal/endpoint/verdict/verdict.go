@@ -57,6 +57,8 @@ func Of(r Response) Verdict {
 	case r.Status >= http.StatusInternalServerError,
 		r.Status == http.StatusRequestTimeout, r.Status == http.StatusTooManyRequests:
 		return Unknown
+	case r.Status == http.StatusSeeOther && !r.Read:
+		return Unknown // this redirect may point to the result of the write
 	case r.Status != http.StatusNotFound, r.FromMember():
 		return Refused // a gateway checks a password or a size before it passes the request on
 	case !r.Served && (r.Read || strings.HasPrefix(r.Body, noRoute)):

@@ -16,6 +16,7 @@ func TestOf(t *testing.T) {
 			{Status: 404, Body: "404 page not found: the v2 API is off; --enable-v2 turns it on", Served: true},
 			{Status: 404, Body: "404 page not found\n"},
 			{Status: 404, Body: "<html>", Read: true},
+			{Status: 302}, {Status: 303, Read: true},
 			{Status: 401, Served: true}, {Status: 403, Served: true}, {Status: 413, Served: true},
 		},
 		Declined: {
@@ -33,7 +34,7 @@ func TestOf(t *testing.T) {
 			{Status: 503, Body: "<html>", Header: member},
 			{Status: 404, Body: "404 page not found\n", Read: true, Served: true},
 			{Status: 404, Body: "<html>"},
-			{Status: 408}, {Status: 429}, {Status: 503}, {Status: 504},
+			{Status: 303}, {Status: 408}, {Status: 429}, {Status: 503}, {Status: 504},
 		},
 	} {
 		for _, r := range responses {
