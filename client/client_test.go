@@ -18,7 +18,7 @@ import (
 	"pando/test/harness/timing"
 )
 
-const found = `{"action":"get","node":{"key":"/k","value":"v","modifiedIndex":7,"createdIndex":7}}`
+const found = `{"action":"set","node":{"key":"/k","value":"v","modifiedIndex":7,"createdIndex":7}}`
 
 // behaviour is how an endpoint treats requests.
 type behaviour func(w http.ResponseWriter)

@@ -15,6 +15,13 @@
 //
 // Sync adds the other members as endpoints. Each is asked which cluster it is in before it gets a request.
 //
+// A write follows a redirect with its method, conditions and body, and only to the same route.
+//
+// # Keys
+//
+// A key is cleaned like a path, so app//k and /app/./k both name /app/k. A final slash is sent,
+// because a role with the pattern /app/* may list /app/, but not /app.
+//
 // # Errors
 //
 // What the server refuses is an *Error with its code, such as 100 for a key that does not exist;

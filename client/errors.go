@@ -30,6 +30,7 @@ const (
 var ErrUnknownOutcome = doubt.Err
 
 // Error is a response other than success, from a member or from a gateway in front of the member.
+// A key or a name that the client refuses to send gives an Error with the status 400.
 type Error struct {
 	Code    int    `json:"errorCode"` // 0 for members, users and roles
 	Message string `json:"message"`
@@ -42,6 +43,9 @@ type Error struct {
 	unproven bool // the verdict is unknown, whatever the status suggests
 	inDoubt  bool // besides, the request was a write
 }
+
+// refuse returns the error of a request that is not sent.
+func refuse(why string) error { return &Error{Message: why, Status: http.StatusBadRequest} }
 
 // Is matches ErrUnknownOutcome if the request was a write that may have been carried out.
 func (e *Error) Is(target error) bool { return e.inDoubt && target == ErrUnknownOutcome }
@@ -115,6 +119,9 @@ func readRefusal(r *reply) error {
 	e := &Error{}
 	if json.Unmarshal(body, e) != nil || e.Message == "" {
 		e = &Error{Message: strings.TrimSpace(string(body))}
+	}
+	if to, err := r.Location(); err == nil && r.StatusCode < http.StatusBadRequest {
+		e.Message = fmt.Sprintf("the request cannot follow the redirect (%d) to %s", r.StatusCode, to.Redacted())
 	}
 	if e.Message == "" {
 		e.Message = fmt.Sprintf("unexpected status code %d", r.StatusCode)

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pando/internal/endpoint/v2key"
 	"pando/internal/wait"
 )
 
@@ -97,7 +98,7 @@ func (p *prober) staysQuiet(ctx context.Context, w *Watcher) bool {
 	limited, cancel := context.WithTimeout(ctx, bookmarkEvery)
 	defer cancel()
 	event, err := p.client.key(limited, w.request(0))
-	if err == nil && event.Node != nil && w.hides(event.Node.Key) {
+	if err == nil && w.ignores(event.Node.Key) {
 		w.next = event.Node.ModifiedIndex + 1
 		return true
 	}
@@ -109,10 +110,14 @@ func (p *prober) staysQuiet(ctx context.Context, w *Watcher) bool {
 	return limited.Err() != nil && ctx.Err() == nil
 }
 
-// hides reports whether a waiting poll ignores the events of a key. etcd's history still has those events.
-func (w *Watcher) hides(key string) bool {
-	below, ok := strings.CutPrefix(keyPath(key), strings.TrimSuffix(w.path, "/"))
-	return ok && strings.Contains(below, "/_")
+// ignores reports whether a waiting poll ignores the events of a key, although a search of etcd's
+// history finds them. That search finds hidden keys, and takes /web1 for a directory above /web10.
+func (w *Watcher) ignores(key string) bool {
+	watched, changed := v2key.Clean(w.key+"/"), v2key.Clean(key+"/")
+	if below, ok := strings.CutPrefix(changed, watched); ok {
+		return strings.Contains("/"+below, "/_")
+	}
+	return !strings.HasPrefix(watched, changed)
 }
 
 // memberResponds takes a response with any status for a sign of life.

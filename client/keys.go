@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -9,12 +10,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"pando/internal/endpoint/v2key"
 )
 
 const (
-	keysPath = "/v2/keys"
-	formType = "application/x-www-form-urlencoded"
-	jsonType = "application/json"
+	keysPath     = "/v2/keys"
+	pastKeysPath = "/v2/past/keys"
+	formType     = "application/x-www-form-urlencoded"
+	jsonType     = "application/json"
 )
 
 // Node is a key or a directory.
@@ -189,13 +193,17 @@ type DeleteOptions struct {
 	PrevIndex uint64
 }
 
-// Delete removes a key or a directory.
+// Delete removes a key or a directory. A recursive Delete refuses a key that has the element "..",
+// or whose last element is ".", and sends nothing.
 func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (*Response, error) {
 	query := conditions(o.PrevValue, o.PrevIndex)
 	if o.Dir {
 		query.Set("dir", "true")
 	}
 	if o.Recursive {
+		if err := v2key.CheckRecursiveDelete(key); err != nil {
+			return nil, refuse(err.Error())
+		}
 		query.Set("recursive", "true")
 	}
 	return c.key(ctx, request{method: http.MethodDelete, path: keyPath(key), query: query})
@@ -227,6 +235,12 @@ func readResponse(resp *reply) (*Response, error) {
 	if err := resp.decode(r); err != nil {
 		return nil, err
 	}
+	if r.Node == nil || (resp.wrote && r.Action == "get") { // a gateway may follow redirects itself
+		return nil, resp.inDoubt(&Error{
+			Message: fmt.Sprintf("the response of %s does not answer the request", withoutPassword(resp.endpoint)),
+			Status:  resp.StatusCode, unproven: true, inDoubt: resp.wrote,
+		})
+	}
 	r.Node.Decode()
 	r.PrevNode.Decode()
 	r.Index, _ = strconv.ParseUint(resp.Header.Get("X-Etcd-Index"), 10, 64) // 0: the server does not say
@@ -238,7 +252,7 @@ func keyPath(key string) string { return pathBelow(keysPath, key) }
 
 // keyInPath returns the key that the decoded path of a request names, or "".
 func keyInPath(path string) string {
-	for _, route := range []string{keysPath, rawPath} {
+	for _, route := range []string{keysPath, rawPath, pastKeysPath} {
 		if _, key, found := strings.Cut(path, route); found {
 			return key
 		}
@@ -246,17 +260,13 @@ func keyInPath(path string) string {
 	return ""
 }
 
-// pathBelow is the path of a key below a route: every element escaped, with a slash in front, whether the key has one.
+// pathBelow is the escaped path of a key below a route. No key leads out of the route.
 func pathBelow(route, key string) string {
-	key = strings.Trim(key, "/")
-	if key == "" {
-		return route + "/"
-	}
-	elements := strings.Split(key, "/")
+	elements := strings.Split(v2key.Clean(key), "/")
 	for i, e := range elements {
 		elements[i] = url.PathEscape(e)
 	}
-	return route + "/" + strings.Join(elements, "/")
+	return route + strings.Join(elements, "/")
 }
 
 func seconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }

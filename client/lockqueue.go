@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"slices"
 	"time"
+
+	"pando/internal/endpoint/v2key"
 )
 
 // locksDir is also where python-etcd has its locks.
@@ -31,7 +32,7 @@ type LockOptions struct {
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
 	host, _ := os.Hostname() // only for people who look at the queue
 	w := waiter{
-		client: c, dir: path.Join(locksDir, name), ttl: lockTTL(o.TTL), holders: max(o.Holders, 1),
+		client: c, dir: v2key.Name(locksDir + "/" + name), ttl: lockTTL(o.TTL), holders: max(o.Holders, 1),
 		value: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()),
 	}
 	l, err := w.take(ctx)

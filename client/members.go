@@ -3,14 +3,17 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"pando/internal/endpoint"
 	"pando/internal/endpoint/identity"
 
 	"pando/internal/endpoint/decoding"
+	"pando/internal/endpoint/v2key"
 )
 
 const membersPath = "/v2/members"
@@ -121,6 +124,13 @@ func (c *Client) setSpares(spares []*identity.Spare, login *url.Userinfo) {
 
 // document sends one JSON document and reads another. Either may be nil.
 func (c *Client) document(ctx context.Context, method, path string, send, receive any) error {
+	// The path may end with the name of a user, a role or a member. A server decodes the name before it
+	// resolves dots and slashes, so removing the user "../enable" would turn authentication off.
+	escaped, _, _ := strings.Cut(path, "?")
+	decoded, _ := url.PathUnescape(escaped) // the caller has escaped it
+	if decoded != v2key.Clean(decoded) {
+		return refuse(fmt.Sprintf(`the name in %q has an empty, "." or ".." element`, decoded))
+	}
 	r := request{method: method, path: path}
 	if send != nil {
 		body, err := json.Marshal(send)

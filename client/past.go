@@ -53,7 +53,7 @@ func (c *Client) GetAt(ctx context.Context, key string, at At, o GetOptions) (*R
 		Response
 		Past *Past `json:"past"`
 	}
-	if err := c.askPast(ctx, pathBelow("/v2/past/keys", key), at, o.query(), &answer); err != nil {
+	if err := c.askPast(ctx, pathBelow(pastKeysPath, key), at, o.query(), &answer); err != nil {
 		return nil, answer.Past, err
 	}
 	if answer.Past == nil || answer.Node == nil {

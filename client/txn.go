@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"pando/internal/endpoint/v2key"
 )
 
 const txnPath = "/v2/txn"
@@ -64,6 +66,11 @@ func (c *Client) Txn(ctx context.Context, ops ...Op) ([]OpResult, error) {
 	for i, op := range ops {
 		if !utf8.ValidString(op.PrevValue) {
 			return nil, fmt.Errorf("client: operation %d: PrevValue is not UTF-8; use PrevIndex", i)
+		}
+		if op.Recursive && strings.EqualFold(op.Method, http.MethodDelete) {
+			if err := v2key.CheckRecursiveDelete(op.Key); err != nil {
+				return nil, refuse(err.Error())
+			}
 		}
 		encoded[i], r.reads = op.encode(), r.reads && strings.EqualFold(op.Method, http.MethodGet)
 	}

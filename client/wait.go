@@ -7,9 +7,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"path"
 	"strconv"
 	"strings"
+
+	"pando/internal/endpoint/v2key"
 )
 
 const rawPath = "/v2/raw"
@@ -32,7 +33,7 @@ type WaitOptions struct {
 // If a member stops, hangs or is cut off, Wait continues at the next endpoint. After an
 // *UnavailableError the caller can repeat the call with the same options.
 func (c *Client) Wait(ctx context.Context, key string, o WaitOptions) (*Response, error) {
-	key = path.Clean("/" + key)
+	key = v2key.Name(key)
 	r := request{
 		method: http.MethodGet, path: pathBelow(rawPath, key), recent: true,
 		query: url.Values{

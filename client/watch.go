@@ -29,14 +29,14 @@ type WatchOptions struct {
 // Watcher returns the events of a key, one after the other. One goroutine at a time may use it.
 type Watcher struct {
 	client    *Client
-	path      string
+	key       string
 	recursive bool
 	next      uint64 // the index that the next event has at least; 0: whatever comes next
 }
 
 // Watch makes a Watcher. The server hears of it with the first call of Next.
 func (c *Client) Watch(key string, o WatchOptions) *Watcher {
-	w := &Watcher{client: c, path: keyPath(key), recursive: o.Recursive}
+	w := &Watcher{client: c, key: key, recursive: o.Recursive}
 	if o.After > 0 {
 		w.next = o.After + 1
 	}
@@ -88,7 +88,7 @@ func (w *Watcher) request(bookmarkAfter time.Duration) request {
 	if w.next > 0 {
 		query.Set("waitIndex", strconv.FormatUint(w.next, 10))
 	}
-	return request{method: http.MethodGet, path: w.path, query: query, watch: true}
+	return request{method: http.MethodGet, path: keyPath(w.key), query: query, watch: true}
 }
 
 // poll asks once. With needsLeader, a member that is cut off ends the watch and refuses the next.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"strings"
 
 	"pando/client"
@@ -14,6 +13,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
+	"pando/internal/endpoint/v2key"
 )
 
 // accountAction carries a command out for one user or role.
@@ -212,7 +212,7 @@ func rightsOf(v3 bool, pattern string, read, write, both bool) (client.Grants, e
 	if pattern == "" {
 		return client.Grants{}, errors.New("No path specified; please use `-path`")
 	}
-	if clean := canonical(pattern); clean != pattern && !v3 {
+	if clean := v2key.Clean(pattern); clean != pattern && !v3 {
 		return client.Grants{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
 	}
 	if !flags.ExactlyOne(read, write, both) {
@@ -226,15 +226,6 @@ func rightsOf(v3 bool, pattern string, read, write, both bool) (client.Grants, e
 		g.Write = []string{pattern}
 	}
 	return g, nil
-}
-
-// canonical is a key with one slash in front and none too many. One at the end stays.
-func canonical(key string) string {
-	clean := path.Clean("/" + key)
-	if strings.HasSuffix(key, "/") && clean != "/" {
-		clean += "/"
-	}
-	return clean
 }
 
 // AuthEnable turns authentication on in one API.

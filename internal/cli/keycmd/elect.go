@@ -10,6 +10,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
+	"pando/internal/endpoint/v2key"
 )
 
 // Elect becomes the leader and runs a program, or with --listen prints who leads.
@@ -29,10 +30,10 @@ func Elect(f *flags.Set) session.Action {
 			return unreachable(err)
 		}
 		if *listen {
-			return followLeader(ctx, s, c, session.Slashed(words[0]))
+			return followLeader(ctx, s, c, v2key.Name(words[0]))
 		}
 		warnOfMissingWord(s.Console, f, words, "KEY", "VALUE")
-		l, err := c.Elect(ctx, session.Slashed(words[0]), words[1], time.Duration(ttl))
+		l, err := c.Elect(ctx, words[0], words[1], time.Duration(ttl))
 		if err != nil {
 			return unreachable(err)
 		}

@@ -17,6 +17,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
+	"pando/internal/endpoint/v2key"
 )
 
 // readValue is the word behind the key or, without one, what is on standard input, to its last byte.
@@ -196,6 +197,10 @@ func Rm(f *flags.Set) session.Action {
 			return session.NotWithV3("--dir", "there are no empty directories; -r removes the keys below a name")
 		case s.V3 && o.Recursive && (o.PrevValue != "" || o.PrevIndex != 0):
 			return exit.Usage("Error:  --with-value and --with-index are for one key, not for -r")
+		case !s.V3 && o.Recursive && len(words) > 0: // Delete will get the key without its dots
+			if err := v2key.CheckRecursiveDelete(words[0]); err != nil {
+				return exit.Failed(err)
+			}
 		}
 		return remove(&o)(ctx, s, words)
 	}
@@ -208,6 +213,9 @@ func Rmdir(*flags.Set) session.Action {
 
 func remove(o *client.DeleteOptions) session.Action {
 	return session.OnKey(&o.Recursive, func(ctx context.Context, s *session.Session, space keyspace.Space, key string) error {
+		if !s.Etcdctl { // without the final slash, a right to /app/* does not cover "/app/$UNSET"
+			key = s.CleanName(key)
+		}
 		r, err := space.Delete(ctx, key, *o)
 		if err != nil {
 			return err

@@ -79,6 +79,9 @@ func (v *V2) Atomically(ctx context.Context, writes []Write, _ WriteOptions) err
 		if ops[failed.Op].PrevTag != "" && failed.Err.Code == client.CodeTestFailed {
 			failed.Err.Cause = "the directory has changed, or has names that begin with _"
 		}
+		if failed.Err.Code == client.CodeUnauthorized {
+			failed.Err.Key = ops[failed.Op].Key
+		}
 		return fmt.Errorf("%s: %w", Printable(ops[failed.Op].Key), failed.Err)
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok &&

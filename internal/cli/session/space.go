@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"path"
 	"strings"
 
 	"pando/client"
 	"pando/config"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/keyspace"
+	"pando/internal/endpoint/v2key"
 )
 
 // Target is what a command is about. It decides what the other API is asked for a hint.
@@ -93,18 +93,18 @@ func (s *Session) KeyName(word string) string {
 	if s.V3 {
 		return word
 	}
-	return Slashed(word)
+	return v2key.Clean(word)
 }
 
-// CleanName is KeyName for commands that compare names.
+// CleanName is KeyName for commands that compare names. A v2 key loses its final slash.
 func (s *Session) CleanName(word string) string {
 	if s.V3 {
 		return word
 	}
-	return path.Clean(Slashed(word))
+	return v2key.Name(word)
 }
 
-// Slashed returns a v2 key with exactly one leading slash.
+// Slashed returns a half-written v2 key with exactly one leading slash.
 func Slashed(key string) string { return "/" + strings.TrimLeft(key, "/") }
 
 // KeyArg returns the key that the first argument names.

@@ -14,6 +14,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3file"
+	"pando/internal/endpoint/v2key"
 )
 
 // importFlags are those of `import`.
@@ -218,7 +219,8 @@ func namesIn(file *v3file.File, prune bool) (names, error) {
 // cover says which keys --prune may remove. A file of one's own says nothing about directories that it
 // does not name, and one without v2's hidden names nothing about locks and the like.
 func (n names) cover(space keyspace.Space, file *v3file.File, key string) bool {
-	if key == file.Dir && !(space.Flat() && file.Whole) {
+	isDir := key == file.Dir || (!space.Flat() && key == v2key.Name(file.Dir))
+	if isDir && !(space.Flat() && file.Whole) {
 		return false
 	}
 	return (space.Flat() || n.hidden || !strings.Contains(key, "/_")) && (n.top == nil || n.top[keyspace.Top(key)])

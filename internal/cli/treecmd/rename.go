@@ -152,7 +152,7 @@ func Prune(*flags.Set) session.Action {
 		if err != nil {
 			return err
 		}
-		full := map[string]bool{dir: true} // which stays itself
+		full := map[string]bool{s.CleanName(dir): true} // which stays itself
 		for i := range all {
 			if !i.Dir || full[i.Key] {
 				full[path.Dir(i.Key)] = true

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -17,6 +16,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
+	"pando/internal/endpoint/v2key"
 )
 
 // Share begins, ends or lists the sharing of directories between the two APIs.
@@ -34,13 +34,13 @@ func Share(f *flags.Set) session.Action {
 		switch {
 		case len(words) == 0:
 		case *end && *keep != "":
-			err = c.EndShareKeeping(ctx, path.Clean("/"+words[0]), *keep)
+			err = c.EndShareKeeping(ctx, v2key.Name(words[0]), *keep)
 		case *end:
-			err = c.EndShare(ctx, path.Clean("/"+words[0]))
+			err = c.EndShare(ctx, v2key.Name(words[0]))
 		case *keep != "":
-			err = shareKeeping(ctx, s, c, path.Clean("/"+words[0]), *keep)
+			err = shareKeeping(ctx, s, c, v2key.Name(words[0]), *keep)
 		default:
-			err = c.Share(ctx, path.Clean("/"+words[0]), "")
+			err = c.Share(ctx, v2key.Name(words[0]), "")
 		}
 		if err != nil {
 			return err
