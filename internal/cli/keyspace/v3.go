@@ -80,7 +80,7 @@ func (v *V3) Get(ctx context.Context, key string, o client.GetOptions) (*client.
 		return nil, err
 	}
 	if n == nil {
-		count, err := r.count(ctx, prefixSpan(Prefix(key)))
+		count, err := r.probe(ctx, prefixSpan(Prefix(key)))
 		if err != nil && !denied(err) {
 			return nil, err
 		}

@@ -59,7 +59,7 @@ func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, err
 	}
 	below := prefixSpan(Prefix(dir))
 	r := reader{v: v, o: ReadOptions{GetOptions: client.GetOptions{Quorum: true}, NoValues: true, Live: true}}
-	count, err := r.count(ctx, below)
+	count, err := r.probe(ctx, below)
 	if err != nil && !denied(err) || err == nil && count == 0 {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, err
 	txn := &pb.TxnRequest{Success: []*pb.RequestOp{deleteOp(below), deleteOp(span{from: dir})}}
 	done, err := v.transact(ctx, txn, v3conn.Slow{})
 	if denied(err) { // the rights may cover only the prefix
-		if self, _ := r.key(ctx, dir); self == nil {
+		if self, _ := r.optionalKey(ctx, dir); self == nil {
 			txn.Success = txn.Success[:1]
 			done, err = v.transact(ctx, txn, v3conn.Slow{})
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/metadata"
 
 	"pando/client"
@@ -56,7 +57,7 @@ type directory struct {
 func (d *directory) open(ctx context.Context, dir string) error {
 	var err, selfErr error
 	if !strings.HasSuffix(dir, "/") {
-		if d.self, selfErr = d.key(ctx, dir); selfErr != nil && !denied(selfErr) {
+		if d.self, selfErr = d.optionalKey(ctx, dir); selfErr != nil && !denied(selfErr) {
 			return selfErr
 		}
 	}
@@ -73,7 +74,11 @@ func (d *directory) open(ctx context.Context, dir string) error {
 			return selfErr
 		}
 	}
-	d.keys, err = d.count(ctx, d.below)
+	count := d.count
+	if d.o.Last == "" && (dir == Root || d.self != nil) {
+		count = d.probe
+	}
+	d.keys, err = count(ctx, d.below)
 	switch {
 	case !denied(err), d.o.Last != "":
 	case dir == Root:
@@ -88,6 +93,30 @@ func (d *directory) open(ctx context.Context, dir string) error {
 		return nil
 	}
 	return err
+}
+
+// asProbe marks requests for one key's name, whose refusal the client expects. Pando neither warns of
+// that refusal, nor counts the request as a use of the directory.
+func asProbe(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "pando-probe", "true")
+}
+
+// probe is count for a range that the command can do without, if the user may not read it.
+func (r *reader) probe(ctx context.Context, s span) (int, error) {
+	keys, err := r.count(asProbe(ctx), s)
+	if errors.Is(err, rpctypes.ErrUserEmpty) { // the command will fail, and the server should log why
+		return r.count(ctx, s)
+	}
+	return keys, err
+}
+
+// optionalKey reads a key that the command can do without. It returns nil if there is none.
+func (r *reader) optionalKey(ctx context.Context, key string) (*client.Node, error) {
+	keys, err := r.probe(ctx, span{from: key})
+	if keys == 0 {
+		return nil, err
+	}
+	return r.key(ctx, key)
 }
 
 func (d *directory) sorted(ctx context.Context, yield func(*client.Node, error) bool) error {
@@ -147,7 +176,7 @@ func prefixesOf(key string, list []string) []string {
 // FirstKey returns the first key at or below dir that is in none of the directories to skip, or "".
 // It asks one member, which needs no leader and does not count it as a use of the directory.
 func (v *V3) FirstKey(ctx context.Context, dir string, skip []string) (string, error) {
-	ctx = metadata.AppendToOutgoingContext(ctx, "pando-probe", "true")
+	ctx = asProbe(ctx)
 	r := reader{v: v, o: ReadOptions{Live: true}, stale: true}
 	var failed error
 	for _, s := range []span{{from: dir}, prefixSpan(Prefix(dir)), prefixSpan(withSlash(dir))} {

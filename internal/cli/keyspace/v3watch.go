@@ -124,12 +124,16 @@ func (f *follower) locate(ctx context.Context) (span, *reader, error) {
 	} else if f.o.Recursive {
 		spans = []span{{f.key, below.end}, below}
 	}
-	_, err := r.count(ctx, spans[0])
-	if !denied(err) || len(spans) == 1 {
+	if len(spans) == 1 {
+		_, err := r.count(ctx, spans[0])
+		return spans[0], r, err
+	}
+	_, err := r.probe(ctx, spans[0])
+	if !denied(err) {
 		return spans[0], r, err
 	}
 	if _, err = r.count(ctx, spans[1]); err == nil && f.cluster == 0 {
-		if _, selfErr := r.count(ctx, span{from: f.key}); selfErr == nil {
+		if _, selfErr := r.probe(ctx, span{from: f.key}); selfErr == nil {
 			f.v.warn("watching only keys that begin with " + Printable(spans[1].from) +
 				": this user may not read more")
 		}

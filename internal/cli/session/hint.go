@@ -4,22 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
+	"net/url"
 	"path"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/endpoint/v2key"
 )
 
 // hintPatience is how long a command that is done waits for the other API.
 const hintPatience = 500 * time.Millisecond
 
-// HintAtOtherAPI says on standard error if the other API has keys at the target. It asks with the caller's own
-// rights, and is silent about every failure. The caller runs the returned function with the
-// command's outcome.
+// HintAtOtherAPI says on standard error if the other API has keys at the target. It is silent about
+// every failure, and gives up a hint whose refusal the server would warn of. The caller runs the
+// returned function with the command's outcome.
 func (s *Session) HintAtOtherAPI(ctx context.Context, c *client.Client, at Target) (finish func(*error)) {
 	if s.Etcdctl || at.Key == "" || at.Both {
 		return func(*error) {}
@@ -33,40 +35,66 @@ func (s *Session) HintAtOtherAPI(ctx context.Context, c *client.Client, at Targe
 			}
 		}
 	}
-	// A login costs the server a tenth of a second, and a line in its log if the user is only v2's.
-	// So commands about single keys try without one, and log in only if they have found nothing.
-	first := cfg
-	if !at.Whole {
-		first.Username, first.Password = "", ""
-	}
-	wait := s.startHintAtV3(ctx, first, cfg, at.Key)
+	asker := withoutLogin(cfg)
+	wait := s.startHintAtV3(ctx, asker, at.Key)
 	if at.First {
 		_ = wait()
 	}
 	return func(err *error) {
-		needsLogin := errors.Is(wait(), rpctypes.ErrUserEmpty) && first.Username != cfg.Username
+		needsLogin := errors.Is(wait(), rpctypes.ErrUserEmpty)
 		if !client.IsCode(*err, client.CodeKeyNotFound) {
 			return
 		}
-		if needsLogin {
-			first = cfg
-			_ = s.startHintAtV3(ctx, cfg, cfg, at.Key)()
+		briefly, cancel := context.WithTimeout(ctx, hintPatience)
+		defer cancel()
+		if needsLogin && isV2Open(briefly, cfg) { // so a password can only be meant for v3
+			asker = cfg
+			_ = s.startHintAtV3(ctx, asker, at.Key)()
 		}
 		if at.typed != "" && at.typed[0] != '/' {
-			_ = s.startHintAtV3(ctx, first, cfg, at.typed)()
+			_ = s.startHintAtV3(ctx, asker, at.typed)()
 		}
 	}
 }
 
+// withoutLogin returns a configuration that sends no password, not even one from a URL.
+func withoutLogin(cfg client.Config) client.Config {
+	cfg.Username, cfg.Password, cfg.Endpoints = "", "", slices.Clone(cfg.Endpoints)
+	for i, endpoint := range cfg.Endpoints {
+		if u, err := url.Parse(endpoint); err == nil {
+			u.User = nil
+			cfg.Endpoints[i] = u.String()
+		}
+	}
+	return cfg
+}
+
+// IsOpen reports whether both APIs are known to be served without authentication. Only then may a
+// hint use a route that is otherwise for root.
+func IsOpen(ctx context.Context, cfg client.Config) bool {
+	_, err := hasOwnV3Keys(ctx, withoutLogin(cfg), keyspace.Root)
+	return !client.IsRefusal(err) && isV2Open(ctx, cfg)
+}
+
+// isV2Open reports whether the v2 API is known to be served without authentication.
+func isV2Open(ctx context.Context, cfg client.Config) bool {
+	c, err := client.New(cfg)
+	if err != nil {
+		return false
+	}
+	enabled, err := c.AuthEnabled(ctx)
+	return err == nil && !enabled
+}
+
 // startHintAtV3 looks for v3 keys while the command runs. wait ends that, and returns its failure.
-func (s *Session) startHintAtV3(ctx context.Context, v3, v2 client.Config, key string) (wait func() error) {
+func (s *Session) startHintAtV3(ctx context.Context, cfg client.Config, key string) (wait func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	var err error
 	go func() {
 		defer close(done)
 		var found bool
-		if found, err = hasOwnV3Keys(ctx, v3, v2, path.Clean(key)); found {
+		if found, err = hasOwnV3Keys(ctx, cfg, path.Clean(key)); found {
 			fmt.Fprintf(s.Err, "note: the v3 API has keys at %s; this command works on them only with --v3\n", key)
 		}
 	}()
@@ -79,48 +107,52 @@ func (s *Session) startHintAtV3(ctx context.Context, v3, v2 client.Config, key s
 }
 
 // hasOwnV3Keys reports whether the v3 API has keys in a directory that it does not share with v2.
-func hasOwnV3Keys(ctx context.Context, v3, v2 client.Config, dir string) (bool, error) {
-	space, err := keyspace.NewV3(v3, func(string) {})
+// Only root may list the shares. So it asks whether a key is shared, and then skips its top directory.
+func hasOwnV3Keys(ctx context.Context, cfg client.Config, dir string) (bool, error) {
+	space, err := keyspace.NewV3(cfg, func(string) {})
 	if err != nil {
 		return false, err
 	}
 	defer space.Close()
-	key, err := space.FirstKey(ctx, dir, nil)
-	if key == "" {
-		return false, err
-	}
-	c, err := client.New(v2)
+	c, err := client.New(cfg)
 	if err != nil {
 		return false, err
 	}
-	shares, err := c.Shares(ctx)
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status != http.StatusNotFound {
-		_, err := c.Get(ctx, key, client.GetOptions{NamesOnly: true}) // only root may list shares; a shared key is in both APIs
-		return client.IsCode(err, client.CodeKeyNotFound), nil
+	var skipped []string
+	for {
+		key, err := space.FirstKey(ctx, dir, skipped)
+		if key == "" {
+			return false, err
+		}
+		if key == keyspace.Root || key != v2key.Name(key) { // v2 can have no such key
+			return true, nil
+		}
+		now, _ := c.Moment(ctx, client.At{}, key) // etcd lacks the route, and has no shares
+		if !now.Shared {
+			return ctx.Err() == nil, nil
+		}
+		skipped = append(skipped, keyspace.Top(key))
 	}
-	if len(shares) > 0 {
-		key, _ = space.FirstKey(ctx, dir, shares)
-	}
-	return key != "" && ctx.Err() == nil, nil
 }
 
 func (s *Session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 	ctx, cancel := context.WithTimeout(ctx, hintPatience)
 	defer cancel()
 	c, err := client.New(cfg)
-	if err != nil {
+	if err != nil || !isV2Open(ctx, cfg) {
 		return
 	}
 	r, err := c.Get(ctx, key, client.GetOptions{NamesOnly: true})
 	if err == nil && (!r.Node.Dir || len(r.Node.Nodes) > 0) {
 		fmt.Fprintf(s.Err, "note: the v2 API has keys at %s; this command works on them without --v3\n",
-			s.FormatKey(Slashed(key)))
+			s.FormatKey(v2key.Clean(key)))
 	}
 }
 
 // hintAtOpenAPI says after a success if the other API is served without authentication.
 func (s *Session) hintAtOpenAPI(ctx context.Context, cfg client.Config, failed *error) {
-	cfg.Username, cfg.Password, cfg.Trace = "", "", nil
+	cfg = withoutLogin(cfg)
+	cfg.Trace = nil
 	c, err := client.New(cfg)
 	if *failed != nil || err != nil {
 		return

@@ -152,10 +152,10 @@ func (u *undoing) noteOtherAPI(ctx context.Context, c *client.Client) {
 	if u.s.V3 {
 		api, advice = "v2", "omit"
 	}
-	if found, err := undo.HasRecords(ctx, c, o); found {
-		fmt.Fprintf(u.s.Err, "note: the %s API has changes at %s: %s --v3\n", api, u.s.FormatKey(u.dir), advice)
-	} else if err != nil { // only root may ask
+	if !session.IsOpen(ctx, c.Config()) {
 		fmt.Fprintf(u.s.Err, "note: for keys of the %s API, %s --v3\n", api, advice)
+	} else if found, _ := undo.HasRecords(ctx, c, o); found { // without a response there is no hint
+		fmt.Fprintf(u.s.Err, "note: the %s API has changes at %s: %s --v3\n", api, u.s.FormatKey(u.dir), advice)
 	}
 }
 
