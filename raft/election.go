@@ -168,7 +168,7 @@ func (e *election) noteCandidate(m *raftpb.Message) {
 		clear(e.vainRequests)
 		e.fired("suspected etcd")
 		e.etcdSuspected = e.liveness.ticks + 10*e.liveness.timeout
-		e.log.Warn("a member campaigns as etcd does, although it was Pando: its campaign is accepted",
+		e.log.Warn("a member has asked for votes twice, although there is a leader: its campaign is accepted",
 			zap.String("member", FormatID(m.GetFrom())))
 	}
 }

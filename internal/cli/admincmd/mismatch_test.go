@@ -47,7 +47,7 @@ func expectNoMismatch(t *testing.T, m *cluster.Member) {
 func advisedUpdate(t *testing.T, m *cluster.Member, url string) string {
 	t.Helper()
 	pattern := `member update \w+ ` + url
-	awaitStatus(t, m.Endpoint, pattern)
+	awaitStatus(t, m.Endpoint, `(If you choose|If that URL works, correct --initial-).*`+pattern)
 	return regexp.MustCompile(pattern).FindString(statusAt(t, m))
 }
 

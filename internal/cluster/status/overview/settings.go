@@ -42,7 +42,8 @@ func (d Mismatch) troubles(m *Member) []trouble {
 		note: true, applies: configured != "" && !d.RunsAlone, // a host name may stand for the listed address
 		text: m.called() + " has the peer URL " + configured + " in its settings, but " +
 			strings.Join(m.PeerURLs, ",") + " in the member list",
-		help: "Members dial the listed URL. To change it, run " + update + ". " +
+		help: "Members dial the listed URL. If that URL works, correct --initial-advertise-peer-urls and " +
+			"--initial-cluster. Otherwise run " + update + ". " +
 			"If there is no quorum, first restart the members with their listed URLs.",
 		page: "reference/troubleshooting.md#a-peer-url-has-changed",
 	}, {
