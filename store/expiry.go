@@ -16,8 +16,8 @@ const (
 	// stale entries go faster than new ones come, and make room for new values.
 	sweepEntries = 8
 	sweepBytes   = 64
-	// maxLapsed bounds the result of Lapsed.
-	maxLapsed = 10
+	// maxLapsed bounds the result of Lapsed. It covers a whole step, so that no key hides behind others.
+	maxLapsed = expiryStep
 )
 
 // schedule has an entry for every node with a TTL. The removal of a large directory leaves stale
@@ -138,7 +138,7 @@ func (d *schedule) noteLapse(path string, now int64) {
 	}
 }
 
-// Lapsed returns up to ten keys that had been refreshed or updated, and that the SYNC with the given
+// Lapsed returns up to 2,000 keys that had been refreshed or updated, and that the SYNC with the given
 // Time has removed. The next SYNC may make the store forget them. Any goroutine may call Lapsed.
 func (s *Store) Lapsed(syncTime int64) []string {
 	s.due.mu.Lock()

@@ -27,7 +27,7 @@ func (s *Source) logFailure(what, who, address string, err error, marks ...zap.F
 		s.log.Debug(what, zap.String("address", address), zap.String("error", shortened(err.Error(), maxError)))
 		return
 	}
-	dropped, due := s.failed.Allow(what + who + a.format)
+	note, due := s.failed.AllowClient(what+a.format, "", who)
 	if !due {
 		return
 	}
@@ -39,7 +39,7 @@ func (s *Source) logFailure(what, who, address string, err error, marks ...zap.F
 		subject := refused.UnverifiedCertificates[0].Subject.String()
 		fields = append(fields, zap.String("certificate", shortened(subject, maxNames)))
 	}
-	s.log.Warn(what, append(fields, dropped)...)
+	s.log.Warn(what, append(fields, note)...)
 }
 
 // hungUp reports whether either side has merely closed the connection, as health checks do.
@@ -71,9 +71,7 @@ func (s *Source) ConnState(c net.Conn, state http.ConnState) {
 	if err == nil {
 		return
 	}
-	address, host := c.RemoteAddr().String(), ""
-	if s.o.Port == "peer" {
-		host, _, _ = net.SplitHostPort(address) // "" for all that have none
-	}
+	address := c.RemoteAddr().String()
+	host, _, _ := net.SplitHostPort(address) // "" for all that have none
 	s.logFailure("a connection to the "+s.o.Port+" port was refused: the TLS handshake failed", host, address, err, logmark.Clients)
 }

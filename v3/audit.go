@@ -104,10 +104,11 @@ func isRefusal(err error) bool {
 }
 
 // logRefusal tells the log of a call that has ended with an error.
-func (c *callers) logRefusal(client *traffic.Client, method string, key []byte, err error) {
+func (c *callers) logRefusal(client *traffic.Client, method string, request any, err error) {
 	c.refusals.Write(c.log, refusals.V3(err), func() refusals.Request {
 		who := cmp.Or(client, traffic.Nobody)
-		return refusals.Request{Method: method, Key: string(key), From: who.Address, User: who.User}
+		login, _ := request.(*pb.AuthenticateRequest)
+		return refusals.Request{Method: method, Key: keyOf(request), From: who.Address, User: cmp.Or(login.GetName(), who.User)}
 	})
 }
 

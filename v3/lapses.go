@@ -13,8 +13,8 @@ import (
 	"pando/internal/logs/seldom"
 )
 
-// lapsesPerMinute bounds the lines, and lapseKeys the keys that a line names.
-const lapsesPerMinute, lapseKeys = 10, 3
+// lapseKeys bounds the keys that a line names.
+const lapseKeys = 3
 
 // lapses logs the expiry of leases that this member has renewed as the leader.
 type lapses struct {
@@ -26,7 +26,7 @@ type lapses struct {
 }
 
 func newLapses() *lapses {
-	return &lapses{lines: seldom.Limiter{PerMinute: lapsesPerMinute}, renewed: map[lease.LeaseID]bool{}}
+	return &lapses{renewed: map[lease.LeaseID]bool{}}
 }
 
 func (s *lapses) noteRenewal(lessor lease.Lessor, id lease.LeaseID) {
@@ -45,10 +45,10 @@ func (s *lapses) expired(log *zap.Logger, l *lease.Lease, keys []string) {
 	renewed := s.renewed[l.ID]
 	delete(s.renewed, l.ID)
 	s.mu.Unlock()
-	if !renewed {
+	if !renewed || len(keys) == 0 { // `etcdctl lock` deletes its key, and lets the lease run out
 		return
 	}
-	dropped, ok := s.lines.Allow("")
+	note, ok := s.lines.AllowKey(slices.Min(keys))
 	if !ok {
 		return
 	}
@@ -58,5 +58,5 @@ func (s *lapses) expired(log *zap.Logger, l *lease.Lease, keys []string) {
 		keys[i] = seldom.Shorten(key)
 	}
 	log.Info("a lease that was being refreshed has expired", zap.Strings("keys", keys),
-		zap.String("lease", strconv.FormatInt(int64(l.ID), 16)), dropped, logmark.Keep, logmark.Clients, logmark.Separate)
+		zap.String("lease", strconv.FormatInt(int64(l.ID), 16)), note, logmark.Keep, logmark.Clients)
 }

@@ -2,6 +2,7 @@ package v3
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -129,8 +130,8 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 	if err != nil {
 		o.callers.recordRefusal(timed.client, info.FullMethod, request, err)
 	}
-	if err != nil && !probe {
-		o.callers.logRefusal(timed.client, info.FullMethod, keyOf(request), err)
+	if err != nil && !probe && !isHealthCheck(request, err) {
+		o.callers.logRefusal(timed.client, info.FullMethod, request, err)
 	}
 	if o.slow.Is(took) && strings.HasPrefix(info.FullMethod, ownServices) {
 		o.options.Observer.Slow()
@@ -212,6 +213,12 @@ func keyOf(request any) []byte {
 func isProbe(ctx context.Context, request any) bool {
 	r, ok := request.(*pb.RangeRequest)
 	return ok && r.KeysOnly && r.Limit == 1 && metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
+}
+
+// isHealthCheck reports whether err is the refusal that `etcdctl endpoint health` takes for success.
+func isHealthCheck(request any, err error) bool {
+	r, ok := request.(*pb.RangeRequest)
+	return ok && string(r.Key) == "health" && len(r.RangeEnd) == 0 && errors.Is(err, rpctypes.ErrGRPCPermissionDenied)
 }
 
 // slowCall says where the time of a call went.

@@ -250,7 +250,7 @@ func (w *watches) create(r *pb.WatchCreateRequest) error {
 
 // logRefusal tells the log of a watch that the server refuses or cancels. Its stream continues.
 func (w *watches) logRefusal(key []byte, err error) {
-	w.s.callers.logRefusal(w.client, pb.Watch_Watch_FullMethodName, key, asStatus(err))
+	w.s.callers.logRefusal(w.client, pb.Watch_Watch_FullMethodName, &pb.WatchCreateRequest{Key: key}, asStatus(err))
 }
 
 func (w *watches) begin(r *pb.WatchCreateRequest, revision int64) (id int64, err error) {

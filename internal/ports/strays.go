@@ -13,11 +13,12 @@ import (
 	v3 "pando/v3"
 )
 
-// logStray warns, once a minute for each reason, of a client whose URL has a wrong scheme, host or port.
+// logStray warns, once a minute for each reason and client, of a URL with a wrong scheme, host or port.
 func (p *Ports) logStray(reason, from string, detail zap.Field) {
-	dropped, ok := p.strays.Allow(reason)
+	host, _, _ := net.SplitHostPort(from) // "" for a Unix socket
+	note, ok := p.strays.AllowClient(reason, "", host)
 	if ok {
-		p.log.Warn("a request was refused: "+reason, zap.String("from", from), detail, dropped, logmark.Clients)
+		p.log.Warn("a request was refused: "+reason, zap.String("from", from), detail, note, logmark.Clients)
 	}
 }
 

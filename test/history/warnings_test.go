@@ -125,7 +125,11 @@ func TestWarningsOfAllMembers(t *testing.T) {
 	plantWarnings(t, m[1].Dir, time.Now().Add(-time.Minute), planted...)
 	m[1].Start()
 	all := m[0].Endpoint + "/v2/top?recent=1h"
-	server.Until(t, "a peer gets each entry once", func() bool { return strings.Count(server.Get(t, all), "planted") == 200 })
+	server.Until(t, "a peer gets each entry once", func() bool {
+		var list struct{ Recent json.RawMessage }
+		must.Succeed(t, json.Unmarshal([]byte(server.Get(t, all)), &list))
+		return strings.Count(string(list.Recent), "planted") == 200
+	})
 
 	c.MoveLeader(m[1])
 	c.MoveLeader(m[0])
@@ -138,8 +142,8 @@ func TestWarningsOfAllMembers(t *testing.T) {
 	at(t, m[2]).status("--since 1h", "m1 +planted 0", "m0 +m1 has stopped", "member m2 keeps no records")
 
 	c.Isolate(m[1])
-	out := at(t, m[0]).status("", `and \d+ more`)
-	if n := len(regexp.MustCompile(`:\d\d +m\d  `).FindAllString(out, -1)); n != 20 {
+	out := at(t, m[0]).status("", `shortened from \d+ lines`)
+	if n := len(regexp.MustCompile(`:\d\d +[A-Z]* +m[\d,m]+  `).FindAllString(out, -1)); n != 20 {
 		t.Errorf("%d entries are shown:\n%s", n, out)
 	}
 	at(t, m[0]).status("", "m1 +the oldest")

@@ -63,11 +63,18 @@ func (g *Gate) FailMessage(w http.ResponseWriter, r *http.Request, err error) {
 		panic(http.ErrAbortHandler)
 	}
 	why := refusals.V2(err, status)
-	if status == http.StatusUnauthorized && r.URL.Path == "/v2/top" && r.URL.Query().Has("recent") {
+	if deniesWarnings(r, err) {
 		why = refusals.WarningsDenied
 	}
 	g.LogRefusal(r, why)
 	wire.WriteMessage(w, status, message)
+}
+
+// deniesWarnings reports whether err only says that the recent warnings are for root. Any other
+// user of `pando status` gets that response.
+func deniesWarnings(r *http.Request, err error) bool {
+	return r.URL.Path == "/v2/top" && r.URL.Query().Has("recent") &&
+		errors.Is(err, auth.ErrDenied) && !errors.Is(err, auth.ErrWrongPassword)
 }
 
 func isEnrollment(r *http.Request) bool {
@@ -96,7 +103,7 @@ func (g *Gate) LogRefusal(r *http.Request, why refusals.Reason) {
 // RecordRefusal records a request that has ended with an error, if that is a refusal. c is nil on
 // other routes than that of keys.
 func (g *Gate) RecordRefusal(r *http.Request, client *traffic.Client, c *store.Command, err error) {
-	if !errors.Is(err, auth.ErrDenied) {
+	if !errors.Is(err, auth.ErrDenied) || deniesWarnings(r, err) {
 		return
 	}
 	if g.Guard.ExplainRefusal(g.Logger, access.V2, r); g.Audit == nil {

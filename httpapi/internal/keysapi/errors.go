@@ -49,7 +49,11 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	default:
 		v2 = store.NewError(store.CodeRaftInternal, err.Error(), 0)
 	}
-	h.gate.LogRefusal(r, refusals.V2(err, status))
+	why := refusals.V2(err, status)
+	if errors.Is(err, errOnlyHiddenDenied) {
+		why = refusals.HiddenDenied
+	}
+	h.gate.LogRefusal(r, why)
 	failed, _ := errors.AsType[*parse.OpError](err)
 	h.writeError(w, r, v2, status, failed)
 	return status

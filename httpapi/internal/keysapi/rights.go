@@ -2,6 +2,8 @@ package keysapi
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -12,6 +14,9 @@ import (
 	"pando/internal/guard/access"
 	"pando/store"
 )
+
+// errOnlyHiddenDenied refuses a read that would be allowed without hidden=true.
+var errOnlyHiddenDenied = fmt.Errorf("%w", auth.ErrDenied)
 
 // authorizeKey checks that a client may do what it asks for on the keys API. It returns the View by
 // which that was decided, and a read has to be answered from that View: in a newer one the client
@@ -25,6 +30,12 @@ func (h *Handler) authorizeKey(w http.ResponseWriter, r *http.Request, c *store.
 		asked := claimOf(gate.CredentialsOn(w, r), r, c, a)
 		asked.who.NoWait = !mayWait
 		err := asked.check(wire.DetachedContext(r), h.gate.Guard, v, now)
+		if a != nil && a.hidden && errors.Is(err, auth.ErrDenied) {
+			asked.forRoot, asked.who.NoWait = false, true // a wrong password is not checked twice
+			if asked.check(wire.DetachedContext(r), h.gate.Guard, v, now) == nil {
+				return errOnlyHiddenDenied
+			}
+		}
 		if err == nil && (now.V2 || len(asked.targets) == 0 && now.ClassOfPath(wire.ClientKey(asked.path), asked.subtree) == access.Shared) {
 			user = asked.who.User
 		}

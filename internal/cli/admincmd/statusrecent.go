@@ -3,7 +3,6 @@ package admincmd
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -13,25 +12,23 @@ import (
 	"pando/internal/history/recent"
 )
 
-// Without --since, `pando status` lists at most briefEntries of the last briefSpan.
-const (
-	briefSpan    = "1h"
-	briefEntries = 20
-)
+// briefSpan is how far `pando status` looks back without --since.
+const briefSpan = "1h"
 
 // printWarnings prints the members' recent warnings after a blank line, and reports whether there was
 // anything to print. since is "" without --since.
 func printWarnings(con *console.Console, list audit.Warnings, since string) bool {
-	shown := list.Recent
+	lines := recent.Lines(list.Recent)
+	shown := lines
 	if since == "" {
-		shown = briefly(shown)
+		shown = recent.Brief(lines)
 	}
 	switch {
 	case len(shown) > 0:
 		fmt.Fprintf(con.Out, "\n%s (these may be over):\n", describeSince(since))
 		printEntries(con, shown)
-		if omitted := len(list.Recent) - len(shown); omitted > 0 {
-			fmt.Fprintf(con.Out, "... and %d more, which --since %s shows.\n", omitted, briefSpan)
+		if len(shown) < len(lines) {
+			fmt.Fprintf(con.Out, "... shortened from %d lines, which --since %s shows.\n", len(lines), briefSpan)
 		}
 	case len(list.Gaps) > 0:
 		fmt.Fprintln(con.Out)
@@ -43,30 +40,10 @@ func printWarnings(con *console.Console, list audit.Warnings, since string) bool
 	for _, gap := range list.Gaps {
 		fmt.Fprintf(con.Out, "(%s)\n", console.Cell(gap.Message, ""))
 	}
+	if since != "" {
+		fmt.Fprintln(con.Out, "To see who has changed or deleted keys, run `pando history`.")
+	}
 	return true
-}
-
-// briefly selects the newest entries. It prefers warnings about members, and takes routine entries
-// last. Routine entries alone are not worth a list.
-func briefly(all []recent.Entry) []recent.Entry {
-	if !slices.ContainsFunc(all, func(e recent.Entry) bool { return !e.Routine }) {
-		return nil
-	}
-	rank := func(e recent.Entry) int {
-		switch {
-		case e.Routine:
-			return 2
-		case e.Clients || e.Level == "info":
-			return 1
-		}
-		return 0
-	}
-	best := slices.SortedStableFunc(slices.Values(all), func(a, b recent.Entry) int {
-		return cmp.Or(rank(a)-rank(b), b.Last.Compare(a.Last))
-	})
-	best = best[:min(len(best), briefEntries)]
-	recent.Sort(best)
-	return best
 }
 
 // describeSince takes a result of sinceParameter, or "" for briefSpan.
@@ -84,6 +61,8 @@ func describeSince(since string) string {
 	return "In the last " + ago.String()
 }
 
+var levelMarks = map[string]string{"warn": "WARN", "error": "ERROR"}
+
 func printEntries(con *console.Console, entries []recent.Entry) {
 	table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
 	for _, e := range entries {
@@ -96,7 +75,7 @@ func printEntries(con *console.Console, entries []recent.Entry) {
 		}
 		text = console.Cell(strings.TrimSpace(text+"  "+e.Details), "")
 		text = strings.ReplaceAll(text, `\\`, `\`) // the member has escaped the text already
-		fmt.Fprintf(table, "%s\t%s\t%s\n", when, console.Cell(e.Member, "-"), text)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", when, levelMarks[e.Level], console.Cell(e.Member, "-"), text)
 	}
 	_ = table.Flush() // an error shows when the session's output is flushed
 }

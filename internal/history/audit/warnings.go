@@ -18,6 +18,9 @@ import (
 type Warnings struct {
 	Recent []recent.Entry `json:"recent"`
 	Gaps   []Gap          `json:"gaps"`
+	// Lines and Brief are Recent as the page shows it. A list of a single member has neither.
+	Lines []recent.Entry `json:"lines,omitzero"`
+	Brief []recent.Entry `json:"brief,omitzero"`
 }
 
 // WarningSource has this member's own warnings.
@@ -67,16 +70,21 @@ func (c *Cluster) Warnings(ctx context.Context, since string, only uint64) Warni
 	if only == 0 {
 		members = c.everybody(names)
 	}
-	return MergeWarnings(peer.Each(members, func(id uint64) Warnings {
+	all := MergeWarnings(peer.Each(members, func(id uint64) Warnings {
 		entries, err := c.warningsOf(ctx, id, q, since)
 		if err != nil {
 			return Warnings{Gaps: []Gap{MissingWarnings(nameOf(names[id], id), err)}}
 		}
 		return Warnings{Recent: entries}
 	})...)
+	if only == 0 {
+		all.Lines = recent.Lines(all.Recent)
+		all.Brief = recent.Brief(all.Lines)
+	}
+	return all
 }
 
-// MergeWarnings joins the lists of different members. No slice in the result is nil.
+// MergeWarnings joins the lists of different members. Recent and Gaps are never nil.
 func MergeWarnings(lists ...Warnings) Warnings {
 	all := Warnings{Recent: []recent.Entry{}, Gaps: []Gap{}}
 	for _, list := range lists {

@@ -89,10 +89,11 @@ func (l *List) record(level zapcore.Level, message string, fields ...zap.Field) 
 		First: now, Last: now, Count: 1, Clients: has(logmark.Clients), Routine: has(logmark.Routine),
 	}
 	e.setDetails(fields)
-	l.add(e, has(logmark.Separate))
+	e.classify()
+	l.add(&e)
 }
 
-// setDetails writes fields as name=value. Quotes keep a client's text from posing as another field.
+// setDetails writes fields as name=value.
 func (e *Entry) setDetails(fields []zap.Field) {
 	limit := maxText
 	if e.Clients {
@@ -109,17 +110,21 @@ func (e *Entry) setDetails(fields []zap.Field) {
 		text := fmt.Sprint(encoded.Fields[f.Key])
 		switch value := encoded.Fields[f.Key].(type) {
 		case time.Duration:
-			text, e.longest = value.Round(time.Millisecond).String(), max(e.longest, value)
+			text = value.Round(time.Millisecond).String()
 		case time.Time:
 			text = value.Format(time.RFC3339)
 		}
-		text = clean(text, limit)
-		if strings.ContainsAny(text, ` "=`) {
-			text = `"` + strings.ReplaceAll(text, `"`, `'`) + `"`
-		}
-		pairs = append(pairs, f.Key+"="+text)
+		pairs = append(pairs, f.Key+"="+quote(clean(text, limit)))
 	}
 	e.Details = clean(strings.Join(pairs, " "), maxText-len(e.Message))
+}
+
+// quote keeps a client's text from posing as another field.
+func quote(text string) string {
+	if !strings.ContainsAny(text, ` "=`) {
+		return text
+	}
+	return `"` + strings.ReplaceAll(text, `"`, `'`) + `"`
 }
 
 // clean removes logins and query strings from URLs, escapes control characters, and cuts the text

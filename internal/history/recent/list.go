@@ -4,6 +4,9 @@
 // which a caller adds or omits a line. No call of the logger waits for a file, unless the line ends
 // the process. Entries name keys, users and clients, so only root may read them once there are
 // passwords. Package audit collects the entries of all members.
+//
+// One rule, giveWay, bounds both a member's List and the Brief timeline of a cluster: when room is
+// short, the largest group of similar entries is merged first.
 package recent
 
 import (
@@ -11,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unique"
 )
 
 const (
@@ -18,16 +22,21 @@ const (
 	perKind = 256
 	// MaxEntries is the greatest length of a List.
 	MaxEntries = 2 * perKind
+	// perClient bounds the entries of one client with one message, such as a monitor's.
+	perClient = 3
+	// staleAfter is the silence after which an entry is no longer worth merging newer entries for.
+	staleAfter = 30 * 24 * time.Hour
 	// mergeGap is the silence after which a repeated message begins a new entry.
 	mergeGap = 2 * time.Minute
 )
 
-// Entry stands for one log line, or for a run of lines with the same message.
+// Entry stands for one log line, or for several lines with the same message.
 type Entry struct {
 	Member  string `json:"member,omitempty"` // set when the members' lists are merged
 	Level   string `json:"level"`            // info, warn or error
 	Message string `json:"message"`
 	// Details are the fields of the latest line, unless an earlier line has reported a longer duration.
+	// An entry about several clients or keys has only the fields that they share.
 	Details string    `json:"details,omitempty"`
 	First   time.Time `json:"first"`
 	Last    time.Time `json:"last"`
@@ -36,20 +45,16 @@ type Entry struct {
 	Routine bool      `json:"routine,omitempty"` // see logmark.Routine
 
 	// Serial grows along a List. It is valid only within the process.
-	Serial  uint64        `json:"-"`
-	touched uint64        // List.changes at the latest line; unlike Last, it never goes back
-	longest time.Duration // among the fields in Details
-	loaded  bool          // from the file of an earlier run
+	Serial   uint64        `json:"-"`
+	touched  uint64        // List.changes at the latest line; unlike Last, it never goes back
+	longest  time.Duration // among the fields in Details
+	likeness [degrees]unique.Handle[string]
+	loaded   bool // from the file of an earlier run
 }
 
 // Public reports whether anybody may read the entry. That holds only for the routine events of this run,
 // which name members and their URLs. Any warning may name a key, a user or a client.
 func (e Entry) Public() bool { return e.Routine && !e.Clients && !e.loaded }
-
-// Sort orders entries by the times at which they began.
-func Sort(entries []Entry) {
-	slices.SortStableFunc(entries, func(a, b Entry) int { return a.First.Compare(b.First) })
-}
 
 // List has the entries of one process. Any goroutine may call its methods.
 type List struct {
@@ -57,7 +62,7 @@ type List struct {
 	saver   atomic.Pointer[saver]
 
 	mu      sync.Mutex
-	entries []Entry
+	entries []*Entry
 	changes uint64
 }
 
@@ -65,11 +70,11 @@ type List struct {
 func (l *List) Since(since time.Time) []Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(l.entries), func(e Entry) bool { return e.Last.Before(since) })
+	return copies(filter(l.entries, func(e *Entry) bool { return !e.Last.Before(since) }))
 }
 
-// add records a line. Unless the line is separate, it may continue an entry.
-func (l *List) add(line Entry, separate bool) {
+// add records a line. Each expiry gets its own entry, and any other line may continue an entry.
+func (l *List) add(line *Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	select {
@@ -77,40 +82,34 @@ func (l *List) add(line Entry, separate bool) {
 	default:
 	}
 	at := slices.IndexFunc(l.entries, line.continues)
-	if at < 0 || separate {
+	if at < 0 || line.isExpiry() {
 		l.push(line)
 		return
 	}
 	l.changes++
-	e := &l.entries[at]
-	e.Last, e.Count, e.touched = line.Last, e.Count+1, l.changes
-	if line.longest >= e.longest {
-		e.Details, e.longest = line.Details, line.longest
-	}
+	line.touched = l.changes
+	l.entries[at].absorb(line)
 }
 
-func (e Entry) continues(earlier Entry) bool {
-	return e.Message == earlier.Message && e.Clients == earlier.Clients && e.First.Sub(earlier.Last).Abs() < mergeGap
+func (e *Entry) continues(earlier *Entry) bool {
+	return e.likeness == earlier.likeness && e.Message == earlier.Message && e.First.Sub(earlier.Last).Abs() < mergeGap
 }
 
-// push appends an entry. If its kind has no room, the entry that has been quiet for longest gives way.
-func (l *List) push(entry Entry) {
-	count, quietest := 0, -1
-	for i, e := range l.entries {
-		if e.Clients != entry.Clients {
-			continue
-		}
-		count++
-		if quietest < 0 || e.touched < l.entries[quietest].touched {
-			quietest = i
-		}
-	}
-	if count == perKind {
-		l.entries = slices.Delete(l.entries, quietest, quietest+1)
-	}
+// push appends an entry, and keeps the list within its bounds.
+func (l *List) push(entry *Entry) {
 	l.changes++
 	entry.Serial, entry.touched = l.changes, l.changes
 	l.entries = append(l.entries, entry)
+	kind := filter(l.entries, func(e *Entry) bool { return e.Clients == entry.Clients })
+	repeats := filter(kind, func(e *Entry) bool { return e.likeness == entry.likeness })
+	switch quietest := slices.MinFunc(kind, byAge); {
+	case len(repeats) > perClient && entry.Clients && entry.Level != "info":
+		l.entries = remove(l.entries, giveWay(repeats))
+	case len(kind) > perKind && entry.Last.Sub(quietest.Last) > staleAfter:
+		l.entries = remove(l.entries, quietest)
+	case len(kind) > perKind:
+		l.entries = remove(l.entries, giveWay(kind))
+	}
 }
 
 // restore puts saved entries before the present ones. A member that starts again within one process
@@ -118,13 +117,15 @@ func (l *List) push(entry Entry) {
 func (l *List) restore(saved []Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	present := l.entries
+	present := copies(l.entries)
 	saved = slices.DeleteFunc(saved, func(s Entry) bool {
 		return slices.ContainsFunc(present, func(e Entry) bool { return e.Message == s.Message && e.First.Equal(s.First) })
 	})
-	slices.SortStableFunc(saved, func(a, b Entry) int { return a.Last.Compare(b.Last) })
+	Sort(saved)
 	l.entries = nil
+	Sort(present)
 	for _, e := range slices.Concat(saved, present) {
-		l.push(e)
+		e.classify()
+		l.push(&e)
 	}
 }

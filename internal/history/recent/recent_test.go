@@ -72,8 +72,8 @@ func TestRepeatsFormOneEntry(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute)
 		log.Warn("paused")
-		log.Warn("expired", logmark.Separate)
-		log.Warn("expired", logmark.Separate)
+		log.Info("expired", logmark.Keep, logmark.Clients)
+		log.Info("expired", logmark.Keep, logmark.Clients)
 		want(t, list, "3 paused for=38s", "1 paused", "1 expired", "1 expired")
 	})
 }

@@ -4,6 +4,10 @@
 // A warning or an error needs no mark to appear there, with its fields. So no such line may have a
 // key's value, a password, a token or a query string. Lines with equal messages form one entry,
 // even if their fields differ, so a name that tells two events apart belongs in the message.
+//
+// Lines with the mark Clients are also told apart by their client. They name it in the fields user
+// or certificate, and from, remote or address. An INFO line with Keep and Clients is an expiry,
+// which has the field key or keys.
 package logmark
 
 import (
@@ -24,13 +28,15 @@ var (
 	// Clients is for a line about clients and keys, and for any line that a stranger can cause.
 	// These lines have their own list, so that they cannot push out the lines about members.
 	Clients = mark("clients")
-	// Separate gives a line its own entry, even if its message is a repeat.
-	Separate = mark("separate")
 	// Omit leaves a warning or an error out of the list.
 	Omit = mark("omit")
 )
 
 func mark(name string) zap.Field { return zap.Field{Key: name, Type: zapcore.SkipType} }
+
+// LimitReached is the last field of a line after which similar lines are dropped. The log prints it,
+// and an entry keeps it through any merge.
+var LimitReached = zap.String("further lines", "not logged for up to a minute")
 
 // AdviceKey names the field that Advice returns.
 const AdviceKey = "advice"

@@ -1,10 +1,15 @@
 package seldom
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"go.uber.org/zap"
+
+	"pando/internal/logs/logmark"
 )
 
 // allowed tries 1,000 lines about so many topics.
@@ -45,6 +50,42 @@ func TestTopicsAreBounded(t *testing.T) {
 		time.Sleep(time.Minute)
 		if _, ok := l.Allow("new"); !ok {
 			t.Error("old topics leave no room for a new topic")
+		}
+	})
+}
+
+func TestTheLargestGroupRunsOutOfRoomFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l Limiter
+		for _, dir := range []string{"/workers/", "jobs/", "/"} {
+			var notes []zap.Field
+			for i := range 500 {
+				if note, ok := l.AllowKey(dir + strconv.Itoa(i)); ok {
+					notes = append(notes, note)
+				}
+			}
+			if n := len(notes); n < 9 || n > 10 || slices.Index(notes, logmark.LimitReached) != n-1 {
+				t.Errorf("the lines about %s have the notes %v", dir, notes)
+			}
+		}
+		if _, ok := l.AllowKey("/service/pg/leader"); !ok {
+			t.Error("the rare key gets no line")
+		}
+	})
+}
+
+func TestClientsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l Limiter
+		var last zap.Field
+		lines := 0
+		for i := range 10_000 {
+			if note, ok := l.AllowClient("denied", strconv.Itoa(i), strconv.Itoa(i)); ok {
+				last, lines = note, lines+1
+			}
+		}
+		if groups := len(l.topics["denied"].groups); lines != 100 || groups != 100 || last != logmark.LimitReached {
+			t.Errorf("%d lines, %d groups, and the last note is %v", lines, groups, last)
 		}
 	})
 }

@@ -61,14 +61,11 @@ const (
 	etcdPulse = 500 * time.Millisecond
 	// mixedPatience is how long a cluster may keep to etcd's rules before the log says so.
 	mixedPatience = time.Minute
-	// lapsesPerMinute bounds the lines of reportLapses.
-	lapsesPerMinute = 10
 )
 
 // Run makes rounds until ctx ends. It calls settled once, when the member is known to its cluster
 // and has nothing more to write for its start.
 func (l *Loop) Run(ctx context.Context, settled func()) {
-	l.lapses.PerMinute = lapsesPerMinute
 	starting := !l.tend(ctx)
 	if !starting {
 		settled()
@@ -148,9 +145,9 @@ func (l *Loop) expire(ctx context.Context, now time.Time) (more bool) {
 // reportLapses logs keys that have expired because their owners stopped refreshing them.
 func (l *Loop) reportLapses(keys []string) {
 	for _, key := range keys {
-		if dropped, ok := l.lapses.Allow(""); ok {
+		if note, ok := l.lapses.AllowKey(key); ok {
 			l.Member.Log.Info("a key that was being refreshed has expired", zap.String("key", seldom.Shorten(key)),
-				dropped, logmark.Keep, logmark.Clients, logmark.Separate)
+				note, logmark.Keep, logmark.Clients)
 		}
 	}
 }

@@ -82,6 +82,7 @@ type absences struct {
 
 type absence struct {
 	met      bool          // the member has been connected to this process
+	stopped  bool          // the last line about the member was of a clean stop
 	lasted   time.Duration // counted in looks, so that a pause of this process adds nothing
 	reported time.Time     // when the log said that the member is away; zero once it is back
 }
@@ -101,11 +102,11 @@ func (as *absences) awaitLook(ctx context.Context) bool {
 func (as *absences) left(id uint64, crashed bool) {
 	as.mu.Lock()
 	defer as.mu.Unlock()
-	as.of[id] = absence{met: true, reported: time.Now()}
+	as.of[id] = absence{met: true, stopped: !crashed, reported: time.Now()}
 	if crashed {
 		as.log.Warn(as.name(id) + " is gone without a clean stop, and may have crashed: look at its log")
 	} else {
-		as.log.Info(as.name(id)+" has stopped", logmark.Keep)
+		as.log.Info(as.name(id)+" has stopped", logmark.Routine)
 	}
 }
 
@@ -127,8 +128,12 @@ func (as *absences) look(id uint64, since time.Time, owesGoodbye bool) {
 		a.reported = time.Time{}
 		as.log.Info(as.name(id)+" has connected", logmark.Routine)
 	case !a.reported.IsZero() && since.After(a.reported):
-		a.reported = time.Time{}
-		as.log.Info(as.name(id)+" is back", logmark.Keep)
+		mark := logmark.Keep // the end of a trouble matters as much as its warning
+		if a.stopped {
+			mark = logmark.Routine
+		}
+		a.reported, a.stopped = time.Time{}, false
+		as.log.Info(as.name(id)+" is back", mark)
 	case a.lasted >= lostAfter && !a.met && a.reported.IsZero() && cause != "": // members start one by one
 		a.reported = time.Now()
 		as.log.Info(as.name(id)+" cannot be reached yet", at, why, logmark.Routine)
@@ -140,7 +145,7 @@ func (as *absences) look(id uint64, since time.Time, owesGoodbye bool) {
 			as.log.Info(as.name(id)+" has disconnected", at, why, logmark.Keep)
 		}
 	case a.lasted%time.Hour == overdueAfter:
-		a.reported = time.Now()
+		a.reported, a.stopped = time.Now(), false
 		as.log.Warn(fmt.Sprintf("%s has been away for %.0f minutes: start it, check the network, or "+
 			"replace it (docs/clustering.md)", as.name(id), a.lasted.Minutes()), zap.String("id", raft.FormatID(id)), at, why)
 	}

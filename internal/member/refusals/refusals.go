@@ -1,12 +1,13 @@
 // Package refusals logs the requests that either API answers with an error, once a minute for each
-// reason. It leaves out the results that a working client gets every day, and any text that may
-// quote a value, a password or a query string.
+// reason and client. It leaves out the results that a working client gets every day, and any text
+// that may quote a value, a password or a query string.
 package refusals
 
 import (
 	"cmp"
 	"errors"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -36,6 +37,10 @@ var V2Off = Reason{Text: "the v2 API is off; --enable-v2 turns it on"}
 // before it asks.
 var WarningsDenied = Reason{Text: "only root may read the recent warnings"}
 
+// HiddenDenied is logged without a warning, because `pando export` and other commands then read the
+// directory without its hidden keys.
+var HiddenDenied = Reason{Text: "only root may list hidden keys"}
+
 // V2 returns the reason for a response of the v2 API with an error and its HTTP status.
 func V2(err error, httpStatus int) Reason {
 	r := Reason{Text: http.StatusText(httpStatus), Failed: httpStatus >= http.StatusInternalServerError}
@@ -47,6 +52,8 @@ func V2(err error, httpStatus int) Reason {
 		r.Text = "Insufficient credentials"
 	case coded && r.Failed:
 		r.Text = cmp.Or(e.Cause, e.Message)
+	case coded && e.Code == store.CodeInvalidForm:
+		r.Text, r.Detail = e.Message, formFaults.FindString(e.Cause)
 	case coded:
 		r.Text = e.Message
 	case r.Failed:
@@ -55,6 +62,10 @@ func V2(err error, httpStatus int) Reason {
 	}
 	return r
 }
+
+// formFaults matches the words that say what is wrong with a form. The rest of a cause may quote a value.
+var formFaults = regexp.MustCompile(`^(http: POST too large|invalid URL escape|invalid semicolon separator|` +
+	`(unknown )?Content-Encoding|unexpected EOF|the body (is|has|gives) [\w -]+|number of URL [\w ]+)`)
 
 // withoutHint leaves out advice that would be harmful once the cluster has recovered.
 func withoutHint(err error) string {
@@ -100,21 +111,25 @@ var everydayV3 = map[string]bool{
 const tokensPath = "/v2/tokens"
 
 // Request says who has asked for what. Empty fields are left out.
-type Request struct{ Method, Path, Key, From, User string }
+type Request struct {
+	Method, Path, From, User string
+	Key                      []byte
+}
 
 // Log limits the lines of one API. The zero value is ready, and any goroutine may use it.
 type Log struct{ lines seldom.Limiter }
 
-// Write warns of a request. It calls describe only if the line is written.
+// Write warns of a request. It calls describe only if the reason is worth a line.
 func (l *Log) Write(log *zap.Logger, why Reason, describe func() Request) {
 	if why.Text == "" {
 		return
 	}
-	dropped, ok := l.lines.Allow(why.Text)
+	r := describe()
+	note, ok := l.lines.AllowClient(why.Text, r.User, r.From)
 	if !ok {
 		return
 	}
-	what, r := "a request was refused: ", describe()
+	what := "a request was refused: "
 	if why.Failed {
 		what = "a request failed: "
 	}
@@ -125,13 +140,13 @@ func (l *Log) Write(log *zap.Logger, why Reason, describe func() Request) {
 	switch {
 	case why.unexpected:
 		level = zap.ErrorLevel
-	case why == WarningsDenied:
+	case why == WarningsDenied, why == HiddenDenied:
 		level = zap.InfoLevel
 	case why == V2Off:
 		level, log = zap.InfoLevel, log.With(logmark.Routine)
 	}
 	log.Log(level, what+why.Text, field("from", r.From), field("user", r.User), field("method", r.Method),
-		field("path", r.Path), field("key", r.Key), field("error", why.Detail), dropped, logmark.Clients)
+		field("path", r.Path), field("key", string(r.Key)), field("error", why.Detail), note, logmark.Clients)
 }
 
 func field(name, text string) zap.Field {

@@ -26,6 +26,7 @@ func TestLines(t *testing.T) {
 		{V2(store.NewError(store.CodeQuotaExceeded, "SECRET", 0), 403), refused + "Quota exceeded"},
 		{V2(&outcome.Error{Kind: outcome.InDoubt, Message: "timed out", Hint: ": use --force-new-cluster"}, 500), failed + "timed out"},
 		{V2(io.ErrShortWrite, 500), "error a request failed: short write"},
+		{V2(store.NewError(store.CodeInvalidForm, `invalid URL escape "%SECRET"`, 0), 400), refused + "Invalid POST form"},
 		{V2Off, "info a request was refused: " + V2Off.Text},
 		{V3(nil), ""},
 		{V3(io.EOF), ""},
@@ -39,7 +40,7 @@ func TestLines(t *testing.T) {
 		var l Log
 		for range 2 {
 			l.Write(zap.New(core), c.why, func() Request {
-				return Request{Path: "/v2/tokens/SECRET", Key: strings.Repeat("x", 512) + "SECRET"}
+				return Request{Path: "/v2/tokens/SECRET", Key: []byte(strings.Repeat("x", 512) + "SECRET")}
 			})
 		}
 		got := ""

@@ -33,13 +33,16 @@ journey({}, async (page, url, silent) => {
   await refusal.waitFor();
   assert.doesNotMatch(await page.content(), /src=x/);
 
-  // Many entries about clients do not hide an older entry about a member.
-  const time = new Date().toISOString();
-  const crash = { member: 'a', level: 'warn', message: 'crash', first: time, last: time, count: 3 };
-  const many = [crash, ...Array(30).fill(null).map(() => ({ ...crash, message: 'refused', clients: true }))];
-  await page.route(/recent=24h/, (route) => route.fulfill({ json: { recent: many, gaps: [] } }));
+  // The refusals of many users do not hide an older entry about a member.
+  for (let i = 0; i < 30; i++) {
+    await page.request.patch(new URL('/v2/keys/a', url).href, { headers: { Authorization: 'Basic ' + btoa(`user${i}:x`) } });
+  }
+  await click('bob');
+  await signIn('root', 'r');
   await recent.getByLabel('Period').selectOption('last 24 hours');
-  await lines.first().getByText('crash (3 times)').waitFor();
-  await click('Show 11 more');
-  await lines.nth(30).waitFor();
+  await lines.getByText(/Warning:\s+a request was refused: Method Not Allowed\s+\(\d+ times\).*user=\(several\)/).waitFor();
+  assert.equal(await lines.count(), 20);
+  assert.doesNotMatch(await lines.filter({ hasText: `${silent} has stopped` }).first().innerText(), /Warning/);
+  await recent.getByRole('button', { name: /^Show all \d+ lines/ }).click();
+  await lines.getByText('user=user0').waitFor();
 });

@@ -124,7 +124,10 @@ func TestLogNamesWhatWasRefreshedAndExpired(t *testing.T) {
 			server.Do(t, s.Endpoint, "PUT", fmt.Sprint("/v2/keys/set", i), "ttl", ttl)
 		}
 	}
-	server.AwaitAnswer(t, s.Endpoint+"/v2/keys/set14", http.StatusNotFound, "")
+	for _, ttl := range []string{"600", "1"} {
+		server.Do(t, s.Endpoint, "PUT", "/v2/keys/service/pg/leader", "ttl", ttl)
+	}
+	s.AwaitLog(t, `has expired {"key": "/service/pg/leader"}`)
 
 	v3, ctx := content.Connect(t, s.Endpoint), server.Context(t)
 	for _, key := range []string{"once", "renewed"} {
@@ -142,7 +145,7 @@ func TestLogNamesWhatWasRefreshedAndExpired(t *testing.T) {
 	}
 	s.AwaitLog(t, `INFO a lease that was being refreshed has expired {"keys": ["renewed"]`)
 	logs(t, s, map[string]int{
-		"INFO a key that was being refreshed has expired": 10,
+		"INFO a key that was being refreshed has expired": 11, "not logged for up to a minute": 1,
 
 		`{"key": "/swapped"}`: 1, `{"key": "/set0"}`: 1, `{"key": "/once"}`: 0, `["once"]`: 0,
 	})

@@ -76,10 +76,10 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request, certified bool
 		return nil, refuse(http.StatusTooManyRequests, "%v", err)
 	}
 	if refusesToken(err) {
-		s.wrongTokens.Do(func() {
+		if note, ok := s.wrongTokens.AllowClient("", "", from); ok {
 			s.log.Warn("refused a machine that wants to join (not every attempt is logged)", zap.String("from", from), zap.Error(err),
-				logmark.Clients)
-		})
+				note, logmark.Clients)
+		}
 	}
 	if err != nil {
 		return nil, err

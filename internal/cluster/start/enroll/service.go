@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-	"golang.org/x/time/rate"
 
 	"pando/auth"
 	"pando/internal/certs/ca"
 	"pando/internal/guard/access"
 	"pando/internal/history/audit"
+	"pando/internal/logs/seldom"
 	"pando/internal/member/changes"
 	"pando/internal/peers/peer"
 	"pando/store"
@@ -63,12 +63,12 @@ type Service struct {
 	// changing is held while the users and roles of a holder change, which takes several entries.
 	changing sync.Mutex
 	// wrongTokens keeps guesses from flooding the log.
-	wrongTokens rate.Sometimes
+	wrongTokens seldom.Limiter
 }
 
 // NewService returns the Service of a member.
 func NewService(o Options) *Service {
-	return &Service{o: o, log: o.Logger, wrongTokens: rate.Sometimes{First: 3, Interval: 10 * time.Second}}
+	return &Service{o: o, log: o.Logger}
 }
 
 func refuse(status int, format string, args ...any) *peer.Refusal {
