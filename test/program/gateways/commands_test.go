@@ -91,7 +91,11 @@ func TestCommands(t *testing.T) {
 					tr.gateway = startGateway(t, overTCP(t, s), c, command.target)
 					tr.start(command.line)
 					started()
-					command.check(tr)
+					if api == "v3" && c.repeats() && command.target == anyWrite {
+						tr.failsAtTheRedirect()
+					} else {
+						command.check(tr)
+					}
 				}
 				all.Go(func() { t.Run(fmt.Sprint(api, ",", command.name, ",", c), run) })
 			}
@@ -143,8 +147,22 @@ func (tr trial) exitCode() int {
 
 func (tr trial) printed(text string) int { return strings.Count(tr.command.Log(), text) }
 
+// failsAtTheRedirect is for gRPC, which follows none.
+func (tr trial) failsAtTheRedirect() {
+	status := tr.exitCode()
+	if status == 0 || tr.printed(fmt.Sprint(": ", tr.gateway.fault)) == 0 || !tr.has("/src/k", "old") {
+		tr.Errorf("status %d, or the redirect is not named, or the key has changed", status)
+	}
+}
+
 func (tr trial) writesOnce() {
 	status := tr.exitCode()
+	if tr.gateway.repeats() {
+		if status != 0 || !tr.has("/src/k", "new") {
+			tr.Errorf("status %d, or the key has not changed", status)
+		}
+		return
+	}
 	if sent := tr.gateway.matches.Load(); sent != 1 {
 		tr.Errorf("the write was sent %d times", sent)
 	}

@@ -5,6 +5,7 @@ package gateways
 import (
 	"fmt"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/certs"
+	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -48,11 +50,29 @@ func TestWatchOutlivesAChangeOfCA(t *testing.T) {
 
 // Each release waits for the other, in both orders.
 func TestLocksExcludeRelease16(t *testing.T) {
+	takeTurns(t, server.Release(t, "1.6.0"), "lock l", "elect /k")
+}
+
+// 1.7.0 was the last release that sent keys as they were typed.
+func TestLocksExcludeRelease17(t *testing.T) {
+	takeTurns(t, server.Release(t, "1.7.0"),
+		"lock l", "lock /a//b", "lock c/d/", "lock ./e/../f", "lock ../app/l", "lock %2F?",
+		"elect /k", "elect //g/", "elect h/%2F?", "elect /i//j",
+		"elect /m/./n/../o")
+}
+
+func takeTurns(t *testing.T, old string, lines ...string) {
 	s := server.Start(t, server.Options{})
-	old, current := server.Release(t, "1.6.0"), server.Build(t)
-	for line, sign := range map[string]string{"lock --ttl 1h l": "/_locks/l/", "elect --ttl 1h /k leading": "leading"} {
+	current := server.Build(t)
+	for _, line := range lines {
+		const sign = `{"` // begins the line that a holder prints
+		command, key, _ := strings.Cut(line, " ")
 		start := func(program string) *server.Server {
-			return server.LaunchCommand(t, program, exec.Command(program, strings.Fields(patient+"-C "+s.Endpoint+" "+line)...))
+			args := strings.Fields(patient + "-o json -C " + s.Endpoint + " " + command + " --ttl 1h " + key)
+			if command == "elect" {
+				args = append(args, map[string]string{old: "old", current: "current"}[program])
+			}
+			return server.LaunchCommand(t, program, exec.Command(program, args...))
 		}
 		holder := start(old)
 		holder.AwaitLog(t, sign)
@@ -64,6 +84,10 @@ func TestLocksExcludeRelease16(t *testing.T) {
 				t.Fatalf("%s has two holders", line)
 			}
 			holder.Signal(syscall.SIGTERM)
+			if command == "elect" && program == current && path.Clean(key) != key {
+				holder.ExitCode(t) // 1.7.0 may leave such a key to expire
+				server.Do(t, s.Endpoint, "DELETE", keys.Path(path.Clean(key))+"?prevValue=old")
+			}
 			waiter.AwaitLog(t, sign)
 			holder = waiter
 		}
@@ -91,6 +115,8 @@ func TestQuietWatchKeepsItsPlace(t *testing.T) {
 		})
 		overrunHistory(t, apis["v2"].(*keyspace.V2).Client)
 		server.Put(t, s.Endpoint, "/quiet/_hidden", "1")
+		server.Put(t, s.Endpoint, "/qui/k", "1") // etcd's history takes /qui for a directory above /quiet
+		must.Return(t)(apis["v2"].Delete(t.Context(), "/qui", client.DeleteOptions{Recursive: true}))
 		must.Return(t)(apis["v3"].Set(t.Context(), "/busy", "2", client.SetOptions{}))
 		last, err := apis["v3"].Set(t.Context(), "/busy", "3", client.SetOptions{})
 		must.Succeed(t, err)

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"regexp"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -43,6 +44,15 @@ func (c cell) String() string { return fmt.Sprintf("%s,%v,after=%t", c.between, 
 
 func (c cell) silent() bool { return c.fault == freeze || c.fault == stall }
 
+// repeats reports whether the fault is a redirect that asks for the same request again.
+func (c cell) repeats() bool { return slices.Contains([]any{301, 302, 307, 308}, c.fault) }
+
+// redirects lead back to the gateway. Only a 303 can come after the member has got the request.
+var redirects = []cell{
+	{"gateway", 301, false}, {"gateway", 302, false}, {"gateway", 307, false}, {"gateway", 308, false},
+	{"gateway", 303, false}, {"gateway", 303, true},
+}
+
 func cells() (all []cell) {
 	for between, faults := range map[string][]any{
 		"nothing":   {reset, freeze},
@@ -53,7 +63,7 @@ func cells() (all []cell) {
 			all = append(all, cell{between, fault, false}, cell{between, fault, true})
 		}
 	}
-	return all
+	return append(all, redirects...)
 }
 
 // network is TCP, or its imitation in virtual time. It has one member.
@@ -154,6 +164,8 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case stall:
 		_, _ = io.Copy(io.Discard, r.Body) // only then is a closed connection noticed
 		<-r.Context().Done()
+	case 301, 302, 303, 307, 308:
+		http.Redirect(w, r, r.RequestURI, g.fault.(int))
 	default:
 		http.Error(w, "the gateway's own page", g.fault.(int))
 	}
