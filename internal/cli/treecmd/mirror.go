@@ -28,13 +28,7 @@ const (
 	checkEvery = 2 * time.Second
 	// waitingEvents is how many events wait while others are written. They are then written together.
 	waitingEvents = 64
-	// A source counts as refilled after refillQuiet without an event, or after refillPatience.
-	refillQuiet, refillPatience = time.Second, 10 * time.Second
 )
-
-// errReshaped stands for an event that cannot be repeated as it is. Like keyspace.ErrGap, it makes
-// the mirror compare both sides again.
-var errReshaped = errors.New("a directory of the source was removed or replaced")
 
 // Mirror copies a directory to another cluster, and then repeats its changes there.
 func Mirror(f *flags.Set) session.Action {
@@ -59,6 +53,7 @@ type mirroring struct {
 	prune    bool
 	replica  keyspace.Replica
 	written  uint64 // the destination's index after the last writes of this mirror
+	refill   refill
 	changes  int
 	told     time.Time
 }
@@ -115,27 +110,11 @@ func (m *mirroring) follow(ctx context.Context, copied *client.Response) error {
 			}
 		})
 	})
+	m.refill = refill{}
 	err := m.repeat(ctx, events)
-	if errors.Is(err, errReshaped) {
-		awaitRefill(events)
-	}
 	stop(err)
 	follower.Wait()
 	return cmp.Or(err, ended)
-}
-
-// awaitRefill discards events until the source is quiet, because an import often follows the deletion
-// of a directory. An earlier comparison would remove keys that are about to return, and a mirror in
-// the opposite direction would repeat those removals at the source.
-func awaitRefill(events <-chan *client.Response) {
-	deadline := time.Now().Add(refillPatience)
-	for open := true; open && time.Now().Before(deadline); {
-		select {
-		case _, open = <-events:
-		case <-time.After(refillQuiet):
-			return
-		}
-	}
 }
 
 // repeat writes events until there are no more, and refreshes keys with a TTL between them.
@@ -156,9 +135,13 @@ func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) 
 				batch = append(batch, <-events)
 			}
 			err = m.write(ctx, batch)
+			m.refill.lastEvent = time.Now()
 		case <-check.C:
 			err = findGap(ctx, &m.from, &m.to)
 		case <-look.C:
+			if m.refill.isOver(len(events)) {
+				return errReshaped
+			}
 			err = m.insist(ctx, func() error { return m.replica.Refresh(ctx) })
 		}
 		if err != nil {
@@ -168,7 +151,7 @@ func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) 
 }
 
 // writesFor translates the source's events into writes at the destination.
-func (m *mirroring) writesFor(events []*client.Response) ([]keyspace.Write, error) {
+func (m *mirroring) writesFor(events []*client.Response) []keyspace.Write {
 	var writes []keyspace.Write
 	for _, event := range events {
 		w := keyspace.Write{Node: movedNode(m.s, event.Node, m.from.dir, m.to.dir), Remove: keyspace.IsRemoval(event)}
@@ -178,53 +161,55 @@ func (m *mirroring) writesFor(events []*client.Response) ([]keyspace.Write, erro
 		switch {
 		case w.Remove && !m.prune:
 		case w.Remove && w.Dir && keyspace.Within(m.from.dir, event.Node.Key):
-			return nil, errReshaped // v2 sends no events for the directory's contents
+			m.refill.begin() // v2 sends no events for the directory's contents
 		case keyspace.Within(event.Node.Key, m.from.dir):
 			writes = append(writes, w)
 		}
 	}
-	return writes, nil
+	return writes
 }
 
 // withoutEchoes leaves out the removal of a directory that has been removed at the destination too.
 // The removal may have come from there, through a mirror in the opposite direction. If the directory
-// has been created there again, withoutEchoes returns errReshaped, which gives its keys time to arrive.
-func (m *mirroring) withoutEchoes(ctx context.Context, writes []keyspace.Write) (kept []keyspace.Write, _ error) {
+// has been created there again, its keys get time to arrive. Further removals of directories then
+// wait as well, because m.written has moved on and no longer tells an echo apart.
+func (m *mirroring) withoutEchoes(ctx context.Context, writes []keyspace.Write) (kept []keyspace.Write) {
 	for _, w := range writes {
 		inside := func(earlier keyspace.Write) bool { return keyspace.Within(earlier.Key, w.Key) }
+		if w.Remove && w.Dir && m.refill.awaited() {
+			continue
+		}
 		if w.Remove && w.Dir && !slices.ContainsFunc(kept, inside) {
 			there, err := m.to.Get(ctx, w.Key, client.GetOptions{Quorum: true, NamesOnly: true})
 			if keyspace.IsMissing(err) {
 				continue
 			}
 			if err == nil && there.Node.CreatedIndex > m.written {
-				return nil, errReshaped
+				m.refill.begin()
+				continue
 			}
 		}
 		kept = append(kept, w)
 	}
-	return kept, nil
+	return kept
 }
 
 func (m *mirroring) write(ctx context.Context, events []*client.Response) error {
-	writes, err := m.writesFor(events)
-	if err == nil {
-		writes, err = m.withoutEchoes(ctx, writes)
-	}
-	if err != nil {
-		return err
-	}
-	err = m.insist(ctx, func() error {
+	writes := m.withoutEchoes(ctx, m.writesFor(events))
+	err := m.insist(ctx, func() error {
 		if err := m.to.checkIndex(ctx); err != nil { // the writes would raise the index again
 			return err
 		}
-		written, err := m.replica.Repeat(ctx, writes)
-		writes = writes[written:]
-		return err
+		for {
+			written, err := m.replica.Repeat(ctx, writes)
+			writes = writes[written:]
+			if !m.prune || !keyspace.IsWrongKind(err) {
+				return err
+			}
+			m.refill.begin() // only the comparison can remove the node that is in this write's way
+			writes = writes[min(1, len(writes)):]
+		}
 	})
-	if m.prune && keyspace.IsWrongKind(err) {
-		return errReshaped
-	}
 	if err != nil {
 		return err
 	}

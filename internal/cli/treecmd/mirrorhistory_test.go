@@ -138,6 +138,36 @@ func TestMirrorKeepsKeysThatAreImportedAgain(t *testing.T) {
 	})
 }
 
+// Services register again after the removal, so the source is never quiet. The directory swap comes
+// back as a key, which must not hold up the writes after it.
+func TestMirrorKeepsCopyingWhileItWaitsToPrune(t *testing.T) {
+	m := startMirrored(t, false, true, "mkdir /top/from")
+	set := func(name string) {
+		_, err := m.space.Set(t.Context(), "/top/from/"+name, "1", client.SetOptions{})
+		if err != nil && t.Context().Err() == nil {
+			t.Error(err)
+		}
+	}
+	server.Repeat(t, 200*time.Millisecond, func(int) { set("busy") })
+	round := 0
+	server.Until(t, "a new key arrives before the comparison", func() bool { // a stall looks like quiet
+		round++
+		swap, fresh := fmt.Sprint("swap", round), fmt.Sprint("new", round)
+		set(swap + "/old")
+		m.converges()
+		comparisons := strings.Count(m.mirror.Log(), "comparing")
+		clitest.Miss(m.mirror, func() {
+			clitest.Run(t, m.server, "rm -r /top/from")
+			set(swap)
+			set(fresh)
+		})
+		server.Until(t, "the new key", func() bool { return m.contents("/to")["/"+fresh] != "" })
+		early := strings.Count(m.mirror.Log(), "comparing") == comparisons
+		m.converges()
+		return early
+	})
+}
+
 // The test plays a mirror in the opposite direction, which repeats a deployment at the source.
 func TestMirrorDoesNotRepeatAnEchoedRemoval(t *testing.T) {
 	m := startMirrored(t, false, true, "set /top/from/d/k 1")

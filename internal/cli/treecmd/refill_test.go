@@ -4,17 +4,17 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"pando/client"
 )
 
 func TestBusySourceDelaysAComparisonOnlyForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		events, began := make(chan *client.Response, 100), time.Now()
-		for i := range cap(events) {
-			defer time.AfterFunc(time.Duration(i)*refillQuiet/2, func() { events <- nil }).Stop()
+		var r refill
+		began := time.Now()
+		for i := 0; i < 100 && !r.isOver(0); i++ {
+			r.begin() // each event is another removal
+			r.lastEvent = time.Now()
+			<-time.After(refillQuiet / 2)
 		}
-		awaitRefill(events)
 		if want := began.Add(10 * time.Second); !time.Now().Equal(want) {
 			t.Errorf("the wait ended at %v, want %v", time.Now(), want)
 		}
