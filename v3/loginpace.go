@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// A user may log in loginBurst times at once, and then loginsPerSecond times a second.
-	loginsPerSecond, loginBurst = 100, 200
+	// A user may log in loginBurst times at once, and then loginsPerSecond times a second. The burst
+	// covers a fleet of clients that share a user and start together.
+	loginsPerSecond, loginBurst = 100, 5000
 	// loginPatience is the longest wait for a turn.
 	loginPatience = 5 * time.Second
 )

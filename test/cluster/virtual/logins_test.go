@@ -34,9 +34,9 @@ func TestOnlyAFloodOfLoginsIsSlowedDown(t *testing.T) {
 			}
 		}
 		began := time.Now()
-		logIn("loop", 20, slowest)
+		logIn("loop", 260, slowest)
 		if took := time.Since(began); took < 2*time.Second {
-			c.t.Errorf("400 logins took only %v", took)
+			c.t.Errorf("5,200 logins took only %v", took)
 		}
 		logIn("root", 10, 100*time.Millisecond)
 	})
