@@ -71,6 +71,7 @@ func (s *Server) Gateway() http.Handler {
 			if isRefusal(err) {
 				s.options.Guard.ExplainRefusal(s.log, access.V3, r)
 			}
+			r.Header.Del("TE") // Perl's Net::Etcd asks for trailers, but dies when it gets one
 			runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, err)
 		}),
 		runtime.WithRoutingErrorHandler(func(_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, _ *http.Request, code int) {

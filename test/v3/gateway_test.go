@@ -2,11 +2,13 @@ package v3
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"reflect"
 	"strings"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -60,6 +62,22 @@ func TestJSONIsEtcds(t *testing.T) {
 	}
 	if code, text := server.Post(t, ours.Endpoint+"/v3/kv/put", `{"key":"YQ==","value":"`+strings.Repeat("AAAA", 1<<20)+`"}`); code != http.StatusBadRequest || !strings.Contains(text, "too large") {
 		t.Errorf("4 MiB: %d %.200s", code, text)
+	}
+}
+
+func TestAnErrorInJSONHasNoTrailer(t *testing.T) {
+	t.Parallel()
+	url, put := start(t, "").Endpoint+"/v3beta/kv/put", `{"key":"YQ==","lease":5}`
+	r, err := http.NewRequestWithContext(t.Context(), "POST", url, strings.NewReader(put))
+	must.Succeed(t, err)
+	r.Header.Set("TE", "trailers")
+	resp, err := http.DefaultClient.Do(r)
+	must.Succeed(t, err)
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	must.Succeed(t, err)
+	if resp.StatusCode != 404 || !strings.Contains(string(body), "lease not found") || len(resp.Trailer) > 0 {
+		t.Errorf("%s: %s, with the trailer %v", resp.Status, body, resp.Trailer)
 	}
 }
 
