@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -67,6 +68,9 @@ func run(t *testing.T, program, configuration, address string) {
 		}
 		configuration = "daemon off; master_process off; pid pid; events {} http { access_log off;\n" + configuration + "}"
 	}
+	if program == "caddy" && caddyIsOld(t) {
+		configuration = strings.Replace(configuration, "request_buffers 10MiB # before Caddy 2.6.4: ", "", 1)
+	}
 	must.Succeed(t, os.WriteFile(file, []byte(configuration), 0o600))
 	cmd.Env = []string{"HOME=" + dir}
 	p := server.LaunchCommand(t, program, cmd)
@@ -77,6 +81,13 @@ func run(t *testing.T, program, configuration, address string) {
 		c, err := net.Dial("tcp", address)
 		return err == nil && c.Close() == nil
 	})
+}
+
+// caddyIsOld reports whether the installed Caddy is older than 2.6.4, as Debian's is.
+func caddyIsOld(t *testing.T) bool {
+	version, err := exec.Command("caddy", "version").Output()
+	must.Succeed(t, err)
+	return regexp.MustCompile(`^v?2\.([0-5]|6\.[0-3])\b`).Match(version)
 }
 
 // site is where a client sends its requests.
