@@ -88,6 +88,22 @@ func TestRacingChangesAreNotLost(t *testing.T) {
 	}
 }
 
+func TestChangeOfAMissingRole(t *testing.T) {
+	s, m, _ := service(t)
+	rights := &Permissions{}
+	rights.KV.Read = []string{"/a"}
+	before := m.View().Index
+	for _, change := range []Role{{Role: "r", Grant: rights}, {Role: "r", Revoke: rights}} {
+		_, _, err := s.PutRole(t.Context(), "", change)
+		if e, ok := errors.AsType[*Error](err); !ok || e.Status != 404 {
+			t.Errorf("%+v: got %v, want status 404", change, err)
+		}
+	}
+	if m.View().Index != before {
+		t.Error("a refused change was written")
+	}
+}
+
 // A record that is deleted while it is changed is not made again.
 func TestChangeOfADeletedRecord(t *testing.T) {
 	s, m, _ := service(t)

@@ -191,6 +191,15 @@ func TestNextWaits(t *testing.T) {
 	})
 }
 
+func TestResume(t *testing.T) {
+	b := newBench(t, 10)
+	b.hub.Stop()
+	b.hub.Resume()
+	w := b.watch("/k", false, false, 0)
+	b.set("/k")
+	b.wants(w, 1)
+}
+
 func TestStop(t *testing.T) {
 	b := newBench(t, 10)
 	has, waits, behind := b.watch("/k", false, false, 0), b.watch("/x", false, false, 0), b.watch("/k", false, true, 1)

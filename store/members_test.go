@@ -98,6 +98,18 @@ func TestAttributes(t *testing.T) {
 	}
 }
 
+func TestALearnerIsAStandbyWhateverItHasPublished(t *testing.T) {
+	s := store.New(store.Options{})
+	s.ApplyStandby(member(store.AddMember, 1, `"http://a"`))
+	s.ApplyMember(member(store.AddMember, 2, `"http://b"`))
+	const joining = `{"name":"n","role":"joining"}`
+	apply(t, s, put("/0/members/1/attributes", joining), put("/0/members/2/attributes", joining))
+	got := s.View().Members()
+	if len(got) != 2 || got[0].Role != store.RoleStandby || got[1].Role != store.RoleJoining {
+		t.Errorf("members are %+v", got)
+	}
+}
+
 // TestRecordsOfOthers: a View exists whatever stands below /0 and /2.
 func TestRecordsOfOthers(t *testing.T) {
 	s := store.New(store.Options{})
