@@ -113,7 +113,7 @@ func newFlags() *flags {
 	})
 	f.ignoredGroup("Flags of etcd 0.4, accepted and ignored", goneFlags, nil)
 	f.ignoredGroup("Flags of etcd 3.x, accepted and ignored", foreignSwitches, foreignFlags)
-	f.ignoredGroup("Of etcd 3.6's discovery, ignored; a new member does not start alone with them", discoverySwitches, discoveryValues)
+	f.ignoredGroup("Of etcd 3.6's discovery, ignored; a new member does not start alone with a token or endpoints", discoverySwitches, discoveryValues)
 	return f
 }
 

@@ -1,8 +1,8 @@
 package config
 
 import (
+	"cmp"
 	"flag"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -21,14 +21,10 @@ var (
 // discoverySection is where etcd's configuration file has those settings.
 const discoverySection = "discovery-config"
 
-// unusedDiscovery names where one of those settings was given, "" if none was.
+// unusedDiscovery names where a token or endpoints were given, or returns "". The other settings ask
+// for no discovery, and tools pass them with their defaults.
 func (f *flags) unusedDiscovery() string {
-	for _, name := range slices.Concat(discoveryValues, discoverySwitches) {
-		if f.given(name) {
-			return f.from[name]
-		}
-	}
-	return ""
+	return cmp.Or(f.from["discovery-token"], f.from["discovery-endpoints"])
 }
 
 // namesDiscovery reports whether the section has a token or endpoints. Tools write it with nothing but defaults.

@@ -20,7 +20,19 @@ func TestDiscoveryOfEtcd36(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Concat(discoveryValues, discoverySwitches) {
-		everyWay(t, name, "s3cret", refused)
+		if name == "discovery-token" || name == "discovery-endpoints" {
+			everyWay(t, name, "s3cret", refused)
+			continue
+		}
+		everyWay(t, name, "s3cret", func(c *Config, err error) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = c.CheckBootstrap(t.Context())
+			if err != nil || strings.Contains(fmt.Sprint(c.Notes), "s3cret") {
+				t.Errorf("--%s alone: %v, %v", name, err, c.Notes)
+			}
+		})
 	}
 	refused(parse([]string{"--discovery-token", "t", "--initial-cluster=default=http://localhost:2380"}, nil))
 	for _, text := range []string{"discovery-config:\n  token: s3cret", "discovery-config:\n  client:\n    endpoints: [a]"} {
