@@ -43,7 +43,7 @@ var origins = []origin{
 		return harness.Options{Binary: "etcd", Args: []string{"--enable-v2"}}
 	}},
 	{name: "1.1.0", program: func(t testing.TB) harness.Options { // the last release without a founding mark
-		return harness.Options{Binary: harness.Release11(t)}
+		return harness.Options{Binary: harness.Release(t, "1.1.0")}
 	}},
 }
 
