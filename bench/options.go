@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/cli/output"
 	"pando/internal/duration"
+	"pando/internal/flaghelp"
 )
 
 const usage = `Usage: pando bench WORKLOAD [flags]
@@ -61,41 +61,48 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 	o := &Options{}
 	f := flag.NewFlagSet("pando bench", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
-	endpoints := f.String("endpoints", "http://127.0.0.1:2379", "comma-separated `URLs` of servers, over which the connections are spread")
-	f.IntVar(&o.Clients, "clients", 1, "requests in flight at once")
-	f.IntVar(&o.Connections, "connections", 0, "TCP connections, shared by the clients (default as many as clients; with --v3 an eighth)")
-	f.Float64Var(&o.Rate, "rate", 0, "`requests` per second in all, latency counts from when each was due (default as fast as it goes)")
-	duration.Var(f, &o.Duration, "duration", 10*time.Second, "`duration` for which requests are started; fill and --count have no limit unless this flag is given")
-	f.Int64Var(&o.Count, "count", 0, "`requests` in all, if that comes before --duration; writes for watch-one")
-	f.IntVar(&o.Keys, "keys", 1000, "size of the key space")
-	f.StringVar(&o.Prefix, "prefix", "/bench", "`directory` of all keys; what is in it is not deleted")
-	f.BoolVar(&o.Prepared, "prepared", false, "the keys are there already, from an earlier run with the same --keys and --prefix")
-	f.IntVar(&o.ValueSize, "value-size", 100, "`bytes` of each value")
-	f.IntVar(&o.Watchers, "watchers", 100, "watchers of watch-one and watch-each, each with a connection of its own; with --v3 a stream")
-	f.IntVar(&o.Reads, "reads", 90, "`percent` of reads in mixed")
-	f.Uint64Var(&o.Seed, "seed", 1, "of the random choice of keys")
-	caFile := f.String("ca-file", "", "PEM `file` with the CAs of https endpoints (default the system's)")
-	certFile := f.String("cert-file", "", "PEM `file` with the certificate that the clients show")
-	keyFile := f.String("key-file", "", "PEM `file` with its key")
-	f.BoolVar(&o.V3, "v3", false, "measure the v3 API")
-	f.StringVar(&o.Username, "username", "", "`name:password` that each request carries")
-	pids := f.String("pid", "", "comma-separated process `ids` of the servers (default those that listen on the endpoints, if on this machine)")
-	f.BoolVar(&o.JSON, "json", false, "print one JSON object instead of text")
-	help := len(args) == 0
-	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
-		o.Workload, args = args[0], args[1:]
-	}
+	endpoints := f.String("endpoints", "http://127.0.0.1:2379",
+		"`URLs` of servers, separated by commas. The connections are spread over them. "+
+			"Default: the member on this machine, or http://127.0.0.1:2379.")
+	f.IntVar(&o.Clients, "clients", 1, "`Number` of requests in flight at once.")
+	f.IntVar(&o.Connections, "connections", 0,
+		"`Number` of TCP connections. Default: one per client, or with --v3 one per eight.")
+	f.Float64Var(&o.Rate, "rate", 0,
+		"`Requests` per second in all. Latency counts from when each was due. 0: no limit.")
+	duration.Var(f, &o.Duration, "duration", 10*time.Second,
+		"`Duration` of the run. With fill or --count, it applies only if it is given.")
+	f.Int64Var(&o.Count, "count", 0, "Stop after this many `requests`, or writes in watch-one.")
+	f.IntVar(&o.Keys, "keys", 1000, "`Number` of different keys.")
+	f.StringVar(&o.Prefix, "prefix", "/bench", "`Directory` of all keys. It is not deleted afterwards.")
+	f.BoolVar(&o.Prepared, "prepared", false, "Use the keys of a run with the same --keys and --prefix.")
+	f.IntVar(&o.ValueSize, "value-size", 100, "`Bytes` of each value.")
+	f.IntVar(&o.Watchers, "watchers", 100,
+		"`Number` of watchers. Each has its own connection, or with --v3 its own stream.")
+	f.IntVar(&o.Reads, "reads", 90, "`Percent` of reads in the workload mixed.")
+	f.Uint64Var(&o.Seed, "seed", 1, "`Seed` of the random choice of keys.")
+	caFile := f.String("ca-file", "", "PEM `file` with the servers' CAs. Default: the system's.")
+	certFile := f.String("cert-file", "", "PEM `file` with the certificate that the clients show.")
+	keyFile := f.String("key-file", "", "PEM `file` with that certificate's key.")
+	f.BoolVar(&o.V3, "v3", false, "Measure the v3 API.")
+	f.StringVar(&o.Username, "username", "", "`NAME:PASSWORD` that each request carries.")
+	pids := f.String("pid", "",
+		"Process `IDs` of the servers, separated by commas. Default: those at local endpoints.")
+	f.BoolVar(&o.JSON, "json", false, "Print one JSON object instead of text.")
 	err := f.Parse(args)
-	if help || errors.Is(err, flag.ErrHelp) {
+	if err == nil && f.NArg() > 0 {
+		o.Workload = f.Arg(0)
+		err = f.Parse(f.Args()[1:])
+	}
+	if len(args) == 0 || errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintf(out, usage, aboutWorkloads(workloads), aboutWorkloads(workloadsV3))
-		output.Flags(out, f)
+		fmt.Fprint(out, flaghelp.Entries(f))
 		return nil, flag.ErrHelp
 	}
 	if err != nil {
 		return nil, err
 	}
 	if f.NArg() > 0 {
-		return nil, fmt.Errorf("%q is neither a flag nor its value; the workload comes first", f.Arg(0))
+		return nil, fmt.Errorf("%q is neither a flag nor its value", f.Arg(0))
 	}
 	given := map[string]bool{}
 	f.Visit(func(f *flag.Flag) { given[f.Name] = true })

@@ -49,11 +49,11 @@ type certRequest struct {
 func runCert(p *program, args []string) int {
 	c := newOnMember(p, "cert", certHelp)
 	r := certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour), newKey: ca.NewKey}
-	c.StringVar(&r.out, "out", "", "`directory` for the files, created if missing; - prints them")
-	c.Func("key-type", "`type` of the key: ecdsa (the default), or rsa for old clients", r.setKeyType)
-	c.Func("allow", "`prefix` of the keys that it may read and write, such as /service/; may be repeated", r.allow.add)
-	c.Func("allow-read", "`prefix` of the keys that it may only read; may be repeated", r.allowRead.add)
-	c.Var(&r.ttl, "ttl", "`time` after which the certificate expires")
+	c.StringVar(&r.out, "out", "", "`Directory` for the files, created if missing; - prints them.")
+	c.Func("key-type", "`Type` of the key: ecdsa, or rsa for old clients. Default: ecdsa.", r.setKeyType)
+	c.Func("allow", "`Prefix` of the keys to read and write, such as /service/. May be repeated.", r.allow.add)
+	c.Func("allow-read", "`Prefix` of the keys to read only. May be repeated.", r.allowRead.add)
+	c.Var(&r.ttl, "ttl", "`Time` after which the certificate expires.")
 	return c.run(args, func(words []string) error {
 		switch issues := r.out != "" || len(r.allow)+len(r.allowRead) > 0; {
 		case len(words) == 1 && r.out != "":

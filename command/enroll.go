@@ -22,6 +22,7 @@ import (
 	"pando/internal/cli/output"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/endpoint/doubt"
+	"pando/internal/flaghelp"
 	"pando/internal/peers/peer"
 )
 
@@ -39,9 +40,10 @@ var errUsage = errors.New("usage")
 func newOnMember(p *program, command, help string) *onMember {
 	c := &onMember{program: p, FlagSet: flag.NewFlagSet(command, flag.ContinueOnError), help: help}
 	c.SetOutput(io.Discard) // run prints the error
-	c.StringVar(&c.dataDir, "data-dir", "", "the member's data `directory`; default: as for the server, or "+localmember.PackageDataDir)
-	c.StringVar(&c.name, "name", "", "the member's `name`, if it has the default data directory")
-	c.StringVar(&c.configFile, "config-file", "", "the member's configuration `file`")
+	c.StringVar(&c.dataDir, "data-dir", "",
+		"The member's data `directory`. Default: as for the server, or "+localmember.PackageDataDir+".")
+	c.StringVar(&c.name, "name", "", "The member's `name`, if it has the default data directory.")
+	c.StringVar(&c.configFile, "config-file", "", "The member's configuration `file`.")
 	return c
 }
 
@@ -54,8 +56,7 @@ func (c *onMember) run(args []string, do func(words []string) error) int {
 	}
 	code := badFlag
 	if errors.Is(err, flag.ErrHelp) {
-		fmt.Fprint(c.out, c.help)
-		output.Flags(c.out, c.FlagSet)
+		fmt.Fprint(c.out, c.help, flaghelp.Entries(c.FlagSet))
 		return 0
 	}
 	if err == nil {

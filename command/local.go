@@ -25,8 +25,8 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/cli/output"
 	"pando/internal/endpoint"
+	"pando/internal/flaghelp"
 	"pando/internal/system"
 	"pando/internal/wait"
 )
@@ -54,13 +54,12 @@ func runLocal(p *program, args []string) int {
 	f := flag.NewFlagSet("pando local", flag.ContinueOnError)
 	f.SetOutput(p.errOut)
 	f.Usage = func() {}
-	dir := f.String("dir", "local.pando", "`directory` for the members' data")
-	clients := f.String("clients", "127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379", "client `addresses`, one for each member")
-	peers := f.String("peers", "127.0.0.1:2380,127.0.0.1:22380,127.0.0.1:32380", "peer `addresses`, one for each member")
+	dir := f.String("dir", "local.pando", "`Directory` for the members' data.")
+	clients := f.String("clients", "127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379", "Client `addresses`, one for each member.")
+	peers := f.String("peers", "127.0.0.1:2380,127.0.0.1:22380,127.0.0.1:32380", "Peer `addresses`, one for each member.")
 	switch err := f.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
-		fmt.Fprint(p.out, localUsage)
-		output.Flags(p.out, f)
+		fmt.Fprint(p.out, localUsage, flaghelp.Entries(f))
 		return 0
 	case err != nil: // package flag has said it
 		fmt.Fprintln(p.errOut, "See 'pando local --help'.")

@@ -30,7 +30,7 @@ var (
 func runToken(p *program, args []string) int {
 	c := newOnMember(p, "token", tokenHelp)
 	lasts := ttlOf(24 * time.Hour)
-	c.Var(&lasts, "ttl", "`time` after which a new token expires, such as 10m or 7d")
+	c.Var(&lasts, "ttl", "`Time` after which a new token expires, such as 10m or 7d.")
 	return c.run(args, func(words []string) error {
 		switch {
 		case len(words) == 0, len(words) == 1 && words[0] == "create":

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/internal/flaghelp"
 	"pando/test/harness/generated"
 )
 
@@ -21,18 +22,19 @@ func TestReferencePage(t *testing.T) {
 		}
 		page.WriteString(generated.Header("flag", "default", "meaning"))
 		g.set.VisitAll(func(fl *flag.Flag) {
-			call, meaning, byDefault := describe(fl)
+			_, text := flag.UnquoteUsage(fl)
+			meaning, byDefault, inWords := strings.Cut(text, flaghelp.DefaultMark)
 			if meaning == "The old name of --"+strings.TrimPrefix(fl.Name, "experimental-")+"." {
 				oldNames.Var(fl.Value, fl.Name, "")
 				return
 			}
 			switch {
-			case strings.Contains(fl.Usage, defaultMark):
-				byDefault = markCode(byDefault)
+			case inWords:
+				byDefault = markCode(strings.TrimSuffix(byDefault, "."))
 			case fl.DefValue != "":
 				byDefault = "`" + fl.DefValue + "`"
 			}
-			page.WriteString(generated.Row("`"+call+"`", byDefault, markCode(meaning)))
+			page.WriteString(generated.Row("`"+flaghelp.Synopsis(fl)+"`", byDefault, markCode(meaning)))
 		})
 	}
 	page.WriteString("\n### Old names of the same flags without `experimental-`\n\n")

@@ -14,6 +14,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
 	"pando/internal/cli/tasks"
+	"pando/internal/flaghelp"
 )
 
 // synopsis is how a command is called.
@@ -37,7 +38,7 @@ func explain(con *console.Console, c *command, f *flags.Set) {
 		if g := global.Lookup(fl.Name); g != nil && g.Usage == fl.Usage && (fl.Name != "v3" || con.Etcdctl) {
 			to = common
 		}
-		explainFlag(to, fl, f.Short[fl.Name]+global.Short[fl.Name])
+		to.WriteString(flaghelp.Entry(fl, f.Short[fl.Name]+global.Short[fl.Name]))
 	})
 	if own.Len() > 0 {
 		fmt.Fprintf(con.Out, "\nFlags:\n%s", own)
@@ -52,19 +53,6 @@ func offers(con *console.Console, c *command, fl *flag.Flag) bool {
 		return fl.Usage != ""
 	}
 	return fl.Usage != "" && fl.Name != "version" && (fl.Name != "v3" || c.v3)
-}
-
-// explainFlag writes two lines about a flag.
-func explainFlag(to *strings.Builder, fl *flag.Flag, short string) {
-	what, text := flag.UnquoteUsage(fl)
-	name := "--" + fl.Name
-	if short != "" {
-		name = "-" + short + ", " + name
-	}
-	if what != "" && !flags.IsBool(fl) {
-		name += " <" + strings.ToLower(what) + ">"
-	}
-	fmt.Fprintf(to, "  %s\n        %s\n", name, text)
 }
 
 // listCommands lists commands.

@@ -125,7 +125,8 @@ func signature(t types.Type) string {
 	return parameterName.ReplaceAllString(text, "$1")
 }
 
-var flagInHelp = regexp.MustCompile(`(?m)^ +(--?[a-z][\w-]*,? ?)+`)
+// flagInHelp skips the explanations, which are indented further and may begin with a flag's name.
+var flagInHelp = regexp.MustCompile(`(?m)^  (--?[a-z][\w-]*,? ?)+`)
 
 // commandsAndFlags asks the program: the client completes its own, and the others have a help.
 func commandsAndFlags(t *testing.T) (lines []string) {

@@ -119,6 +119,8 @@ func (f *Set) Inherit(other *Set) {
 	other.VisitAll(func(fl *flag.Flag) {
 		if f.Lookup(fl.Name) == nil {
 			f.Var(fl.Value, fl.Name, fl.Usage)
+			// Var takes the current value for the default, so the help would print a password.
+			f.Lookup(fl.Name).DefValue = fl.DefValue
 		}
 	})
 }

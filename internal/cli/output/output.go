@@ -4,10 +4,8 @@
 package output
 
 import (
-	"flag"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -111,14 +109,6 @@ func (f Format) Fail(to io.Writer, prefix string, failed Failure) {
 func Health(problems []string) Object {
 	healthy := len(problems) == 0
 	return Object{"health": strconv.FormatBool(healthy), "healthy": healthy, "problems": List(problems)}
-}
-
-// Flags prints the help of flags with two dashes, as the manual writes them.
-func Flags(to io.Writer, f *flag.FlagSet) {
-	var text strings.Builder
-	f.SetOutput(&text)
-	f.PrintDefaults()
-	fmt.Fprint(to, regexp.MustCompile(`(?m)^  -(\S\S)`).ReplaceAllString(text.String(), "  --$1"))
 }
 
 // WithKey adds a key to a result. A key that is not UTF-8 is in base64.
