@@ -83,12 +83,11 @@ func Main(argv []string) int {
 	if ctl.CalledEtcdctl(p.name) {
 		return etcdctl(p, args)
 	}
+	if code, handled := p.afterClientFlags(args); handled {
+		return code
+	}
 	if ctl.Wants(args) {
-		p.format, _ = output.Cut(args)
-		if p.format == output.JSON && ctl.AsksVersion(args) {
-			return runVersion(p, nil)
-		}
-		return ctl.Main(p.name, args)
+		return p.runClient(args)
 	}
 	if len(args) == 0 {
 		return serve(p, nil)
@@ -98,6 +97,15 @@ func Main(argv []string) int {
 		return runVersion(p, nil)
 	}
 	return p.dispatch(args)
+}
+
+// runClient leaves a command line to package ctl, which prints the version only as text.
+func (p *program) runClient(args []string) int {
+	p.format, _ = output.Cut(args)
+	if p.format == output.JSON && ctl.AsksVersion(args) {
+		return runVersion(p, nil)
+	}
+	return ctl.Main(p.name, args)
 }
 
 // dispatch runs a command of the table, or else the server.

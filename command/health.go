@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"pando/config"
@@ -52,7 +50,11 @@ func runHealth(p *program, args []string) int {
 	if len(args) == 0 && meansLocalMember(cfg) {
 		return ctl.Main(p.name, append(asClient, "--timeout", healthPatience.String()))
 	}
-	p.noteIgnoredEndpoints(cfg)
+	var addresses []string
+	for _, l := range cfg.ListenClient {
+		addresses = append(addresses, l.Address)
+	}
+	p.noteIgnoredEndpoints(addresses...)
 	ctx, cancel := context.WithTimeout(context.Background(), healthPatience)
 	defer cancel()
 	answer, err := askHealth(ctx, cfg)
@@ -65,22 +67,6 @@ func runHealth(p *program, args []string) int {
 	}
 	_ = p.format.Println(p.out, output.Health(nil), answer) // the exit code is about the server alone
 	return 0
-}
-
-// noteIgnoredEndpoints says if a variable of the client names another address than the server's. The
-// health checks of containers rely on such variables being ignored.
-func (p *program) noteIgnoredEndpoints(cfg *config.Config) {
-	bare := strings.NewReplacer("http://", "", "https://", "", "/", "",
-		"localhost:", "127.0.0.1:", "0.0.0.0:", "127.0.0.1:").Replace
-	for _, name := range []string{"PANDO_ENDPOINTS", "ETCDCTL_ENDPOINTS", "ETCDCTL_ENDPOINT", "ETCDCTL_PEERS"} {
-		named := bare(os.Getenv(name))
-		same := func(l config.Listen) bool { return bare(l.Address) == named }
-		if named != "" && !slices.ContainsFunc(cfg.ListenClient, same) {
-			fmt.Fprintf(p.errOut, "note: this checks the server on this machine, and ignores %s. "+
-				"To use it, add --endpoints \"$%[1]s\"\n", name)
-			return
-		}
-	}
 }
 
 // meansLocalMember reports whether the client finds a member, and no variable names another address.

@@ -80,7 +80,11 @@ func group(word string) (found []*command) {
 func withoutCommand(s *session.Session, words []string) int {
 	switch {
 	case s.Version, len(words) > 0 && words[0] == "version":
-		fmt.Fprintf(s.Out, "%s version %s\n", s.Program(), config.EtcdVersion)
+		version := config.Version
+		if s.Etcdctl {
+			version = config.EtcdVersion
+		}
+		fmt.Fprintf(s.Out, "%s version %s\n", s.Program(), version)
 	case len(words) > 0 && group(words[0]) != nil:
 		if len(words) > 1 && words[1] != "help" {
 			fmt.Fprintf(s.Err, "%s: unknown command %q\n", s.Program(), words[0]+" "+words[1])

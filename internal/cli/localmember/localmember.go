@@ -73,12 +73,20 @@ func InWorkingDir() []string {
 // flag. An empty flag or variable counts: it comes from a script that meant to name a server.
 // passedOver is the URL of a member that runs here but has to be asked for, or "".
 func Find(given func(flag string) bool) (found *enroll.Local, passedOver string) {
-	if slices.ContainsFunc(settings, given) || slices.ContainsFunc(settings, hasVariable) {
+	if NamesServer(given) || NamesServer(hasVariable) {
 		return nil, ""
 	}
+	dirs, named, _ := Dirs("", "", "") // a server's wrong setting does not stop a client
+	return FindIn(dirs, named)
+}
+
+// NamesServer reports whether one of the given flags names a server, or says how to log in there.
+func NamesServer(given func(flag string) bool) bool { return slices.ContainsFunc(settings, given) }
+
+// FindIn is Find in these data directories, whatever the client's settings are. named is as for Dirs.
+func FindIn(dirs []string, named bool) (found *enroll.Local, passedOver string) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	dirs, named, _ := Dirs("", "", "") // a server's wrong setting does not stop a client
 	for _, dir := range dirs {
 		m, _ := enroll.ReadLocal(dir)
 		if m == nil {
