@@ -20,7 +20,7 @@ var mayImport = map[string][]string{
 	"store":        {"eventhistory", "jsonstring", "tree", "ttl"},
 	"client": {
 		"internal/endpoint", "internal/endpoint/doubt", "internal/endpoint/identity", "internal/endpoint/verdict",
-		"internal/endpoint/decoding", "internal/wait", "urls",
+		"internal/endpoint/decoding", "internal/endpoint/v2key", "internal/wait", "urls",
 	},
 }
 
