@@ -104,3 +104,14 @@ func BenchmarkManyTTLs(b *testing.B) {
 		}
 	}
 }
+
+func TestLapsedHasAllKeysOfAStep(t *testing.T) {
+	s := boundedStore()
+	for range 2 {
+		fillExpiring(s, keysPrefix, 50, "")
+	}
+	applyAll(s, Command{Method: MethodSync, Time: 2 * oldest})
+	if keys := s.Lapsed(2 * oldest); len(keys) != 50 {
+		t.Errorf("%d keys have lapsed, want 50", len(keys))
+	}
+}
