@@ -18,17 +18,17 @@ import (
 )
 
 // startRestricted starts a server with passwords in both APIs. Only one API has the user app, who
-// may read and write a pattern.
-func startRestricted(t *testing.T, pattern string, v3 bool) *server.Server {
+// may read and write /app/*, take the lock job, and read /public.
+func startRestricted(t *testing.T, v3 bool) *server.Server {
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--bcrypt-cost=4", "--enable-v3"}})
-	ctx, rights := t.Context(), []string{pattern, "/_locks/job*"}
+	ctx, rights := t.Context(), []string{"/app/*", "/_locks/job*"}
 	for _, inV3 := range []bool{false, true} {
 		accounts := clitest.SpaceOf(t, s, inV3, "root").Accounts()
 		must.Succeed(t, accounts.AddUser(ctx, "root", "pw"))
 		must.Succeed(t, accounts.AddRole(ctx, "guest"))
 		if inV3 == v3 {
 			must.Succeed(t, accounts.AddRole(ctx, "app"))
-			must.Succeed(t, accounts.GrantRole(ctx, "app", client.Grants{Read: rights, Write: rights}))
+			must.Succeed(t, accounts.GrantRole(ctx, "app", client.Grants{Read: append(rights, "/public"), Write: rights}))
 			must.Succeed(t, accounts.AddUser(ctx, "app", "pw"))
 			must.Succeed(t, accounts.GrantUser(ctx, "app", []string{"app"}))
 		}
@@ -83,6 +83,7 @@ var restrictedUses = []restrictedUse{
 	{"cp /app/k /out", "/out", "/out"},
 	{"mv -r --atomic /app/copy /app/moved", works, works},
 	{"mv --atomic /app/k /out", "/out", "/out"},
+	{"mv --atomic /public /app/taken", "/public", "/public"},
 	{"rm -r /app/moved/", works, works},
 	{"mirror --once $U/app/d $U/app/mirrored", works, works},
 	{"undo --yes --before $I /app/mirrored", works, works},
@@ -112,7 +113,7 @@ func TestEveryCommandAsARestrictedUser(t *testing.T) {
 }
 
 func useRestricted(t *testing.T, v3 bool) {
-	s := startRestricted(t, "/app/*", v3)
+	s := startRestricted(t, v3)
 	root := clitest.SpaceOf(t, s, v3, "root")
 	first, err := root.Set(t.Context(), "/app/d/a", "1", client.SetOptions{})
 	must.Succeed(t, err)
@@ -148,6 +149,7 @@ func useRestricted(t *testing.T, v3 bool) {
 	}
 	t.Run("no refusal is left", func(t *testing.T) { wantNoRefusal(t, s) })
 	must.Return(t)(root.Set(t.Context(), "/app/k", "1", client.SetOptions{}))
+	must.Return(t)(root.Set(t.Context(), "/public", "1", client.SetOptions{}))
 	for line, key := range refused {
 		if key == lacking {
 			continue
@@ -166,7 +168,8 @@ func useRestricted(t *testing.T, v3 bool) {
 func wantNoRefusal(t *testing.T, s *server.Server) {
 	status, _, _ := clitest.Try(t, s.Endpoint, "-u root:pw status --since 1h") // a slow disk would fail it
 	for line := range strings.Lines(status + s.Log()) {
-		if strings.Contains(line, "refused") || strings.Contains(line, "wrong user name") {
+		isRefusal := strings.Contains(line, "refused") || strings.Contains(line, "wrong user name")
+		if isRefusal && !strings.Contains(line, " INFO ") {
 			t.Error(line)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // Cleaning a key must not turn a slip into the deletion of a whole directory.
 func TestSpellingsOfARecursiveRemoval(t *testing.T) {
 	t.Parallel()
-	s := startRestricted(t, "/app/*", false)
+	s := startRestricted(t, false)
 	root := clitest.SpaceOf(t, s, false, "root")
 	all := []string{"/app/k", "/app/d/k", "/app/..d./k", "/other/k"}
 	const refused, app = "", "/app/k /app/d/k /app/..d./k"

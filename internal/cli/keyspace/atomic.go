@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
@@ -134,8 +136,29 @@ func (v *V3) Atomically(ctx context.Context, writes []Write, o WriteOptions) err
 		return fmt.Errorf("%w: %w", ErrTooLarge, err)
 	case Overtaken(err):
 		return v.blame(ctx, writes)
+	case denied(err):
+		return cmp.Or(v.findDenied(ctx, writes), err)
 	}
 	return err
+}
+
+// findDenied returns a refusal that names the key without a right, or nil. It changes nothing: the
+// server checks the rights for both branches, but never takes the second without a comparison.
+func (v *V3) findDenied(ctx context.Context, writes []Write) error {
+	for _, w := range writes {
+		txn := &pb.TxnRequest{Success: []*pb.RequestOp{rangeOp(w.Key)}}
+		if !w.Check {
+			txn.Failure = []*pb.RequestOp{deleteOp(span{from: w.Key})}
+		}
+		_, err := v.kv.Txn(ctx, txn)
+		if denied(err) {
+			return err
+		}
+		if err != nil {
+			break
+		}
+	}
+	return nil
 }
 
 // blame looks for the write whose condition has failed, which the v3 API does not name.
