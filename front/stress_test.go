@@ -17,7 +17,7 @@ import (
 	"pando/test/harness/timing"
 )
 
-var stressTime = flag.Duration("stress.time", 400*time.Millisecond, "how long TestStress goes on before each shutdown, and a fifth of TestRequestsBehindWatches")
+var stressCount = flag.Int("stress.count", 150, "how often the stress tests repeat each kind of action")
 
 // stress is many clients that do whatever they like to one server.
 type stress struct {
@@ -44,7 +44,7 @@ func TestStress(t *testing.T) {
 			stopped := make(chan struct{})
 			go func() {
 				defer close(stopped)
-				for began := time.Now(); time.Since(began) < *stressTime || !s.varied() && time.Since(began) < patience; {
+				for began := time.Now(); !s.varied() && time.Since(began) < patience; {
 					s.notifySome(rnd)
 				}
 				s.ends.Store(true)
@@ -62,10 +62,10 @@ func TestStress(t *testing.T) {
 	}
 }
 
-// varied says whether clients have done a bit of everything.
+// varied says whether clients have done each kind of action often enough.
 func (s *stress) varied() bool {
 	for kind := range s.done {
-		if s.done[kind].Load() < 3 {
+		if s.done[kind].Load() < int64(*stressCount) {
 			return false
 		}
 	}
@@ -247,11 +247,10 @@ func TestRequestsBehindWatches(t *testing.T) {
 			}
 		})
 	}
-	began := time.Now()
 	for range 60 {
 		c := g.dial()
 		asking.Go(func() {
-			for time.Since(began) < 5**stressTime {
+			for range *stressCount {
 				_ = c.SetDeadline(time.Now().Add(patience))
 				if _, err := io.WriteString(c, both); err != nil {
 					t.Error(err)

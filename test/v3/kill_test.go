@@ -12,6 +12,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
@@ -149,7 +150,12 @@ func TestKill(t *testing.T) {
 			w.lease = l.ID
 		}
 		w.v2Only = round%4 == 3 // the database has no reason to move then
-		want = w.until(t, s, want, time.Duration(r.IntN(400))*time.Millisecond)
+		for range r.IntN(300) {
+			next := w.next(want)
+			must.Succeed(t, next.do(server.Context(t)))
+			want = next.after
+		}
+		want = w.until(t, s, want, time.Duration(r.IntN(20_000))*time.Microsecond)
 	}
 }
 

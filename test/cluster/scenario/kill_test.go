@@ -3,11 +3,12 @@
 package scenario
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ import (
 	"pando/test/harness/timing"
 )
 
-// timeEnv is how long the tests of random faults go on, as a Go duration; -faults says the same. Each has a time of its own otherwise.
+// timeEnv asks the tests of random faults to repeat themselves for a Go duration, as -faults does.
 const timeEnv = "PANDO_TEST_CLUSTER_TIME"
 
 var faultTime = flag.Duration("faults", envDuration(timeEnv), "how long members are killed, paused, cut off and restarted")
@@ -27,35 +28,53 @@ func envDuration(name string) time.Duration {
 	return d
 }
 
-// faultsFor is how long members suffer: as long as was asked for, or for the test's own time.
-func faultsFor(own time.Duration) time.Duration { return cmp.Or(*faultTime, own) }
+// passes numbers the passes of a test of random faults. The first pass always runs whole. Further
+// passes follow until the time of -faults is up.
+func passes(t *testing.T) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		end := time.Now().Add(*faultTime)
+		for n := 0; yield(n); n++ {
+			if t.Failed() || !time.Now().Before(end) {
+				return
+			}
+		}
+	}
+}
+
+// playSufferings plays each suffering once in each pass, in random order and in several rounds.
+func playSufferings(t *testing.T, c *cluster.Cluster, random *rand.Rand, play func(*rig, []suffering, *rand.Rand)) {
+	order, rounds := slices.Clone(sufferings), 0
+	for range passes(t) {
+		random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+		for round := range slices.Chunk(order, faultsPerRound) {
+			play(observe(t, c, rounds), round, random)
+			if t.Failed() {
+				return
+			}
+			rounds++
+		}
+	}
+}
 
 const (
-	// round is how long one history becomes before it is judged.
-	round = time.Minute
+	// faultsPerRound bounds the history that is judged at once.
+	faultsPerRound = 10
 	// calm is the longest time between two faults.
 	calm = et
 	// odd is a time without a write that is worth a line.
 	odd = 3 * et
 )
 
-// TestKillPauseRestart gives random members random faults (see sufferings). Meanwhile clients write, read
+// TestKillPauseRestart gives random members each of the sufferings. Meanwhile clients write, read
 // and make transactions, keys expire, watchers follow, and readers ask every member and a proxy. The
 // history has to keep all guarantees, and all members must have the same tree. Each round has a directory
 // of its own and is judged by itself, so that a run can go on for hours.
 func TestKillPauseRestart(t *testing.T) {
-	faults := faultsFor(40 * time.Second)
-	t.Logf("faults: %v", faults)
-	random := seeds.Rand(t)
-	c := startFaulty(t, 3, rigFlags...)
-	end := time.Now().Add(faults)
-	for n := 0; time.Now().Before(end) && !t.Failed(); n++ {
-		observe(t, c, n).playRound(min(round, time.Until(end)), random)
-	}
+	playSufferings(t, startFaulty(t, 3, rigFlags...), seeds.Rand(t), (*rig).playRound)
 }
 
-// playRound lets members suffer for a time and judges the history. Nothing of it stays in memory.
-func (r *rig) playRound(d time.Duration, random *rand.Rand) {
+// playRound lets members suffer, and judges the history. Nothing of it stays in memory.
+func (r *rig) playRound(round []suffering, random *rand.Rand) {
 	t, c := r.t, r.c
 	defer r.end()
 	defer r.addProxy()()
@@ -63,11 +82,11 @@ func (r *rig) playRound(d time.Duration, random *rand.Rand) {
 	r.acknowledge(50)
 	r.recall(random.Uint64())
 	var order []string
-	for until := time.Now().Add(d); time.Now().Before(until); {
+	for _, s := range round {
 		timing.Hold(time.Duration(random.Int64N(int64(calm))))
 		began := r.Now()
-		name := r.suffer(random)
-		order = append(order, fmt.Sprintf("%s [%.1f, %.1f]", name, began.Seconds(), r.Now().Seconds()))
+		r.suffer(s, random)
+		order = append(order, fmt.Sprintf("%s [%.1f, %.1f]", s.name, began.Seconds(), r.Now().Seconds()))
 		if lull := r.Lull(); lull > odd {
 			t.Logf("%v without a write up to %.1f: %s", lull, r.Now().Seconds(), strings.Join(order[max(0, len(order)-4):], ", "))
 		}

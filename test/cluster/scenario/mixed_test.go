@@ -319,8 +319,6 @@ func TestEtcdCannotJoinPandos(t *testing.T) {
 // TestRandomExchange: members are killed, stopped and frozen as chance will have it, and come back as either kind.
 func TestRandomExchange(t *testing.T) {
 	etcd := etcd238(t)
-	faults := faultsFor(40 * time.Second)
-	t.Logf("faults: %v", faults)
 	random := rand.New(rand.NewPCG(seeds.Of(t), 1))
 	binaries := []cluster.Binary{cluster.At(t, ""), etcd}
 	c := startMixed(t, []cluster.Binary{binaries[0], binaries[1], binaries[random.IntN(2)]})
@@ -329,7 +327,7 @@ func TestRandomExchange(t *testing.T) {
 	x := watchIndexes(c.Members())
 	defer x.quit()
 	counts := map[string]int{}
-	for end := time.Now().Add(faults); time.Now().Before(end); {
+	suffer := func() {
 		m := c.Members()[random.IntN(3)]
 		switch random.IntN(4) {
 		case 0:
@@ -339,7 +337,7 @@ func TestRandomExchange(t *testing.T) {
 			timing.Hold(time.Duration(random.Int64N(int64(worst))))
 			m.Resume()
 			counts[fmt.Sprintf("paused %v", m.Kind())]++
-			continue
+			return
 		default:
 			m.Kill()
 		}
@@ -349,6 +347,11 @@ func TestRandomExchange(t *testing.T) {
 		m.Start()
 		c.AwaitLeader()
 		r.acknowledge(10)
+	}
+	for range passes(t) {
+		for range 30 {
+			suffer()
+		}
 	}
 	t.Log(counts)
 	r.judge()

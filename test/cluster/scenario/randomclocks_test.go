@@ -26,8 +26,7 @@ func TestRandomClocks(t *testing.T) {
 	t.Parallel()
 	random := seeds.Rand(t)
 	c := startFaulty(t, 3, rigFlags...)
-	end := time.Now().Add(faultsFor(time.Second))
-	for n := 0; n == 0 || (time.Now().Before(end) && !t.Failed()); n++ {
+	for n := range passes(t) {
 		playClocks(observe(t, c, n), random)
 	}
 }
@@ -85,14 +84,17 @@ func (r *rig) restartAll() {
 	r.c.StartAll()
 }
 
-// awaitWork lets the cluster work for some more time, and then expects it to accept a TTL. On a very
-// busy machine hardly any time counts as work. The wait then ends early, and the checker demands less.
+// awaitWork lets the cluster work for some more time, and then expects it to accept a TTL. Stalls do
+// not count as work, so the wait is longer on a busy machine.
 func (r *rig) awaitWork(d time.Duration) {
-	goal, giveUp := r.Worked()+d, r.Now()+3*d
-	for r.Worked() < goal && r.Now() < giveUp {
+	goal, giveUp := r.Worked()+d, r.Now()+10*cluster.Patience
+	for r.Worked() < goal {
+		if r.Now() > giveUp {
+			r.t.Fatalf("the cluster has worked for only %v of %v", r.Worked(), goal)
+		}
 		timing.Hold(et / 4)
 	}
-	r.note("the cluster has worked for %v of %v", r.Worked().Round(et), goal.Round(et))
+	r.note("the cluster has worked for %v", goal.Round(et))
 	r.c.Await("a write with a TTL", cluster.Patience, func() error {
 		a, err := r.c.AwaitLeader().Do(rt, http.MethodPut, keys.Path(ballastDir+"/0"), keys.Form("ttl", "1"))
 		if err == nil && !a.OK() {

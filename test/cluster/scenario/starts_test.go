@@ -22,12 +22,12 @@ const slowStart = 9 * et / 2
 
 // slowStarts are the sufferings in which a member runs for long before it has caught up.
 var slowStarts = []suffering{
-	{"returns over a narrow link", 1, victim.returnSlowly},
-	{"joins over a narrow link", 1, victim.joinSlowly},
-	{"starts first on an emptied disk", 1, victim.startEmptyAndAlone},
+	{"returns over a narrow link", victim.returnSlowly},
+	{"joins over a narrow link", victim.joinSlowly},
+	{"starts first on an emptied disk", victim.startEmptyAndAlone},
 }
 
-// TestSlowStarts plays each of the slow starts once, which a short run of random faults may not.
+// TestSlowStarts plays each slow start by itself, and then demands a response by every route.
 func TestSlowStarts(t *testing.T) {
 	t.Parallel()
 	random := seeds.Rand(t)

@@ -29,85 +29,84 @@ type victim struct {
 
 // suffering is what can happen to a member. Afterwards everybody is well again.
 type suffering struct {
-	name   string
-	weight int // how often it is chosen, relative to the others
-	do     func(victim)
+	name string
+	do   func(victim)
 }
 
 var sufferings = append([]suffering{
-	{"killed", 4, func(v victim) {
+	{"killed", func(v victim) {
 		v.Kill()
 		timing.Hold(v.away)
 		v.Start()
 	}},
-	{"killed with another", 1, func(v victim) {
+	{"killed with another", func(v victim) {
 		v.Kill()
 		v.other.Kill()
 		timing.Hold(v.away / 2)
 		startTogether(v.c, v.Member, v.other)
 	}},
-	{"killed with all", 1, func(v victim) {
+	{"killed with all", func(v victim) {
 		v.c.KillAll()
 		v.c.StartAll()
 	}},
-	{"paused", 3, func(v victim) {
+	{"paused", func(v victim) {
 		v.Pause()
 		timing.Hold(v.away)
 		v.Resume()
 	}},
-	{"stopped", 1, func(v victim) {
+	{"stopped", func(v victim) {
 		v.Stop()
 		v.Start()
 	}},
-	{"isolated", 1, func(v victim) {
+	{"isolated", func(v victim) {
 		v.c.Isolate(v.Member)
 		v.heal()
 	}},
-	{"not heard by one", 1, func(v victim) {
+	{"not heard by one", func(v victim) {
 		v.c.Cut(v.Member, v.other)
 		v.heal()
 	}},
-	{"heard late by one", 1, func(v victim) {
+	{"heard late by one", func(v victim) {
 		v.c.Delay(v.Member, v.other, v.away/10)
 		v.heal()
 	}},
-	{"refused by one", 1, func(v victim) {
+	{"refused by one", func(v victim) {
 		v.c.Drop(v.Member, v.other)
 		v.heal()
 	}},
-	{"everybody alone", 1, func(v victim) {
+	{"everybody alone", func(v victim) {
 		v.c.Partition()
 		v.heal()
 	}},
-	{"slow disk", 2, func(v victim) {
+	{"slow disk", func(v victim) {
 		v.suffer(server.Faults{Slow: v.away / 4})
 	}},
-	{"killed with a slow disk", 1, func(v victim) {
+	{"killed with a slow disk", func(v victim) {
 		v.Suffer(server.Faults{Slow: v.away / 10})
 		timing.Hold(v.away / 2)
 		v.Kill()
 		v.Start()
 		v.suffer(server.Faults{})
 	}},
-	{"full disk", 2, func(v victim) {
+	{"full disk", func(v victim) {
 		v.suffer(server.Faults{Full: true})
 	}},
-	{"failed fsync", 1, func(v victim) {
+	{"failed fsync", func(v victim) {
 		v.Suffer(server.Faults{FailSync: true})
 		v.Exits(1)
 		v.Suffer(server.Faults{})
 		v.Start()
 	}},
-	{"wrong clock", 2, func(v victim) {
+	{"wrong clock", func(v victim) {
 		v.suffer(server.Faults{Clock: jump(v.random)})
 	}},
-	{"restarted with a wrong clock", 1, func(v victim) {
+	{"restarted with a wrong clock", func(v victim) {
 		v.Kill()
 		v.Suffer(server.Faults{Clock: jump(v.random)})
 		v.Start()
 		v.suffer(server.Faults{})
 	}},
-	{"replaced", 1, victim.replace},
+	{"replaced", victim.replace},
 }, slowStarts...)
 
 func startTogether(c *cluster.Cluster, members ...*cluster.Member) {
@@ -125,24 +124,13 @@ func (r *rig) anyVictim(random *rand.Rand) victim {
 		away: time.Duration(random.Int64N(int64(worst)))}
 }
 
-// suffer lets a random member suffer, and says how.
-func (r *rig) suffer(random *rand.Rand) string {
+// suffer lets a random member suffer.
+func (r *rig) suffer(s suffering, random *rand.Rand) {
 	v := r.anyVictim(random)
 	if *faultTime >= longRun && random.IntN(20) == 0 {
 		v.away *= 10
 	}
-	sum := 0
-	for _, s := range sufferings {
-		sum += s.weight
-	}
-	n := random.IntN(sum)
-	for _, s := range sufferings {
-		if n -= s.weight; n < 0 {
-			s.do(v)
-			return s.name
-		}
-	}
-	panic("sufferings without weights")
+	s.do(v)
 }
 
 // jump is by how much a clock is wrong: up to an hour.

@@ -26,16 +26,12 @@ import (
 // other. Whoever was away for long, or is new, gets a snapshot with the database. All members have the same revisions and hashes
 // in the end. A lease lives as long as somebody renews it.
 func TestKillPauseRestartWithV3(t *testing.T) {
-	faults := faultsFor(6 * time.Second)
-	t.Logf("faults: %v", faults)
 	random := rand.New(rand.NewPCG(seeds.Of(t), 3))
 	c := startFaulty(t, 3, append([]string{"--snapshot-count", "100"}, rigFlags...)...)
-	for n, left := 0, faults; left > 0 && !t.Failed(); n, left = n+1, left-round {
-		playRoundWithV3(observe(t, c, n), min(round, left), random)
-	}
+	playSufferings(t, c, random, playRoundWithV3)
 }
 
-func playRoundWithV3(r *rig, d time.Duration, random *rand.Rand) {
+func playRoundWithV3(r *rig, round []suffering, random *rand.Rand) {
 	defer r.end()
 	client := content.Connect(r.t, cluster.Endpoints(r.c.Members())...)
 	defer client.Close()
@@ -44,7 +40,7 @@ func playRoundWithV3(r *rig, d time.Duration, random *rand.Rand) {
 	defer leases.release() // only then, so that the renewed lease does not end while members are compared
 	leaveBehind(r.t, r.anyVictim(random))
 	r.anyVictim(random).replace()
-	r.playRound(d, random)
+	r.playRound(round, random)
 	leases.await(r.c)
 	members := r.c.Members()
 	want := content.ReadV3(r.t, members[0].Endpoint, int64(from))

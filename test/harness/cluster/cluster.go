@@ -36,12 +36,12 @@ const (
 	// Request is how long a member lets a request wait that it cannot carry out.
 	Request = 5*time.Second + 2*Election
 	// Patience bounds every wait for something that should come soon.
-	Patience = 30 * time.Second
+	Patience = server.Patience
 	// Token is the members' --initial-cluster-token.
 	Token = "pando-test"
 
 	// steadyElection is an election timeout that outlasts the pauses of a busy machine.
-	steadyElection = Patience
+	steadyElection = 30 * time.Second
 )
 
 // Options say what cluster to start.
