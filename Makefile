@@ -1,4 +1,4 @@
-# `make` builds bin/pando. `make test` is for every commit, `make test-all` is what CI runs. `make help` lists the rest.
+# `make` builds bin/pando. `make help` lists the other targets, and test/README.md explains the tiers of tests.
 
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
@@ -11,10 +11,19 @@ ARCHIVED := $(shell sed /Format/d packaging/commit)
 COMMIT   := $(or $(COMMIT),$(word 1,$(ARCHIVED)),$(shell git describe --always --dirty --abbrev=40 --exclude='*' 2>/dev/null))
 DATE     := $(or $(word 2,$(ARCHIVED)),$(shell git log -1 --format=%ct 2>/dev/null),0)
 
-# All targets build as a release does, so that nothing is compiled twice. Debug information would only be stripped again.
-# The compiler, the linker and vet get more memory and take less time.
+# The compiler, the linker and vet get more memory, and take less time. These flags recompile nothing.
+BUILD_FLAGS := -buildvcs=false "-toolexec=env GOGC=400"
+
+# `make test` compiles as `go run .` and `go test` do, and so shares their cache. All other targets compile as a release does,
+# without the debug information that would only be stripped again. `make test STATIC=yes` shares the cache of those targets.
+ifneq ($(MAKECMDGOALS),test)
+STATIC ?= yes
+endif
+ifeq ($(STATIC),yes)
+export STATIC
 export CGO_ENABLED := 0
-BUILD_FLAGS := -buildvcs=false -trimpath -gcflags=all=-dwarf=false "-toolexec=env GOGC=400"
+BUILD_FLAGS += -trimpath -gcflags=all=-dwarf=false
+endif
 export GOFLAGS := $(strip $(BUILD_FLAGS) $(subst $(BUILD_FLAGS),,$(GOFLAGS)))
 
 # What make builds, and for which machines a release is. If ARCHS is given, only MAC_ARCHS adds builds for macOS.
@@ -31,31 +40,19 @@ BENCHTIME ?= 1s
 
 # How many seeds the simulation of raft runs.
 SIMULATION ?= 1000
-# How often test-kill kills; `make test-kill PANDO_KILLS=500` is a long run.
-export PANDO_KILLS ?= 8
-# `make test-all INSTALL=no` installs nothing and skips what needs it; INSTALL=yes does not ask.
-export INSTALL
-
 # How many packages run at a time, and how many tests in each. Most tests wait more than they compute.
 JOBS ?= 6
 
-GO_FILES = $(shell find . -name '*.go' -not -path '*/node_modules/*')
-PRODUCT  = $(shell go list -buildvcs=false ./... | grep -v '^pando/test/')
-folders  = $(sort $(dir $1))
+# $(call with-tests,ARGUMENTS) lists the packages that have tests, so that no other package is compiled without need.
+with-tests = $(or $(shell go list -e -find -buildvcs=false -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $1),./...)
+PRODUCT    = $(filter-out pando/test/%,$(call with-tests,-tags long ./...))
+# Each of these suites in test/program has a target of its own.
+RELEASE_SUITES = deployed packages ports image chart
 
-# No list names the suites: test-long runs the tests that have the build tag long or call need.Long, and `make test` the others.
-# Some long suites have targets of their own: they only compile, cannot skip by themselves, or run containers for minutes.
-APART      = ./test/program/packages/% ./test/clients/% ./test/program/image/% ./test/program/chart/% ./test/program/deployed/% \
-	./test/program/ports/%
-LONG_FILES = $(filter-out $(APART),$(shell grep -l '^//go:build long' $(GO_FILES)))
-SOME_LONG  = $(shell grep -l -E '^\sneed\.Long\b' $(GO_FILES))
-LONG_TESTS = $(shell { cat $(LONG_FILES); grep -h -B1 -E '^\sneed\.Long\b' $(SOME_LONG); } | \
-	grep -o -E '^func (Test|Fuzz|Example)\w*' | cut -c6- | paste -s -d '|' -)
-
-# `go test` that says SKIP for what did not run. The timeout only ends a test that hangs.
+# `go test` that ends with a report of what passed, failed and was skipped. The timeout only ends a test that hangs.
 TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,60m)
 TEST     = go run ./test/harness/run -count=1 -vet=off -timeout $(TIMEOUT)
-LONG     = $(TEST) -tags long
+LONG     = $(TEST) -tags long,full
 
 .PHONY: build
 build: ## bin/pando, a static binary
@@ -70,55 +67,40 @@ release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
 .PHONY: tested-binary
 ifndef PANDO_TEST_BINARY
 TESTED := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/pando-test/checkouts$(CURDIR)/pando
-test test-rest test-long test-computing test-waiting test-race test-clients test-ports test-tools: export PANDO_TEST_BINARY = $(TESTED)
+test test-race test-ci-suites test-long test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
 tested-binary:
 	@go build -ldflags=-w -o '$(TESTED)' .
 endif
 
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
-# The longest packages are named so that they start first. What only long tests need is not even compiled.
-# The tests of the harness and of the benchmarks belong to test-rest.
-# GOGC saves the test processes a sixth of their CPU time. The harness does not pass it on to servers.
-WITH_TESTS = $(or $(shell go list -e -find -buildvcs=false -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...),./...)
-TOOLS      = pando/test/bench% pando/test/harness/%
-FIRST      = ./raft $(addprefix ./test/,cluster/virtual conformance conformance/misc security/access v3 program/docs program/cli)
-.PHONY: test test-tools compile-tests
+# The slowest packages start first. GOGC saves the test processes a sixth of their CPU time, and does not reach the servers.
+.PHONY: test
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
-	@CI= GOGC=400 $(TEST) -p $(JOBS) -parallel $(JOBS) $(FIRST) $(filter-out $(TOOLS),$(WITH_TESTS))
-test-tools: tested-binary
-	@$(TEST) $(filter $(TOOLS),$(WITH_TESTS))
-compile-tests:
-	@go list -test -export $(WITH_TESTS) >/dev/null
+	@CI= GOGC=400 $(TEST) -p $(JOBS) -parallel $(JOBS) \
+		$(filter-out pando/test/bench% pando/test/harness/%,$(call with-tests,./raft ./test/... ./...))
 
-# What cannot be installed is skipped, and listed at the end. The first words are for make -n, which runs each line that has
-# $(MAKE) in it.
-.PHONY: test-all
-test-all: ## test, test-rest, test-race and test-release; says what it installs before it does (INSTALL=no: nothing)
-	@$(if $(findstring n,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),exit 0;) export PANDO_SKIPPED=$$(mktemp); trap 'rm -f "$$PANDO_SKIPPED"' EXIT; \
-	test/harness/install/install.sh || { [ -z "$$CI$$PANDO_CI" ] || exit 1; export INSTALL=no; }; \
-	$(MAKE) --keep-going test test-rest test-race test-release; status=$$?; \
-	go run ./test/harness/run -report "$$PANDO_SKIPPED"; exit $$status
+# The suites below test/ are left out: the detector sees nothing of the processes that they start. The simulation has one
+# goroutine, so two seeds do. Without inlining the build takes a quarter less time. By default, each process would sleep for a
+# second before it exits.
+.PHONY: test-race
+test-race: tested-binary ## the product's packages with their long tests, under the race detector; needs a C compiler
+	@CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 GORACE=atexit_sleep_ms=0 \
+		$(TEST) -tags long -p 3 -race -gcflags='all=-l -dwarf=false' ./raft $(PRODUCT)
 
-# Three queues run side by side: the suites that wait, the suites that compute, and at the lowest priority the work that
-# has no timeouts. The first 66 seeds of the simulation are part of `make test`.
-.PHONY: test-rest
-test-rest: tested-binary released-binaries ## lint, the long suites, real clients, and more seeds
-	@queue() { trap - INT; "$$@"; local status=$$?; echo "ended after $$SECONDS s: $$*"; return $$status; }; \
-	PANDO_SIMULATION_SEED=67 queue nice -n 19 $(MAKE) --keep-going lint test-simulation & patient=$$!; \
-	queue $(MAKE) test-computing & computing=$$!; \
-	status=0; queue $(MAKE) --keep-going test-waiting test-clients test-tools || status=1; \
-	wait $$computing || status=1; \
-	wait $$patient || status=1; \
-	exit $$status
-
-# The earlier releases are built before the long suites start. Otherwise a test would build them on a busy machine, and
-# could keep its cluster waiting for ten minutes.
-.PHONY: released-binaries
-released-binaries:
-	@$(LONG) -run '^TestReleasesBuild$$' ./test/harness/server
-
-.PHONY: test-release
-test-release: test-deployed test-packages test-ports ## the packages, also on real machines, and the builds for other systems
+# The earlier releases and the server with faults are built before any cluster starts.
+BUILD_BINARIES = go test -count=1 -vet=off -timeout $(TIMEOUT) ./test/harness/binaries
+.PHONY: test-ci-suites test-long test-release test-all
+test-ci-suites: tested-binary ## the long suites that .ci/suites lists
+	@$(BUILD_BINARIES) -tags long
+	@$(TEST) -tags long -p 3 $(shell sed 's/#.*//' .ci/suites)
+test-long: tested-binary ## every long suite, life and earlier release; says what it installs before it does (INSTALL=no: nothing)
+	-@test/harness/install/install.sh
+	@$(BUILD_BINARIES) -tags long,full
+	@$(LONG) -p 3 $(filter-out $(RELEASE_SUITES:%=pando/test/program/%),$(call with-tests,-tags long ./test/... ./...))
+test-release: ## the packages, also on real machines, the builds for other systems, the image and the chart; needs root
+	@test/harness/steps.sh $(RELEASE_SUITES:%=test-%)
+test-all: ## all that CI runs, and test-long, test-release and test-mutants
+	@test/harness/steps.sh test-long lint test-race test-simulation $(RELEASE_SUITES:%=test-%) test-mutants
 
 # With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
 .PHONY: lint
@@ -127,35 +109,11 @@ lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, to
 	GOFLAGS='$(GOFLAGS) -tags=long,faults' go vet ./server ./internal/host
 	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
 	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server ./internal/host
-	@unformatted=$$(gofmt -l $(GO_FILES)); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
+	@unformatted=$$(gofmt -l . | grep -v /node_modules/); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 
 .PHONY: lint-js
 lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both with npm
 	@test/harness/jslint/lint.sh
-
-# The suites below test/ are left out: the detector sees nothing of the processes that they start. The simulation has one
-# goroutine, so two seeds do. Without inlining the build takes a quarter less time. The longest packages start first.
-# By default, each process would sleep for a second before it exits.
-RACE = $(if $(shell command -v $${CC:-gcc}),-race -gcflags='all=-l -dwarf=false')
-.PHONY: test-race
-test-race: tested-binary ## the packages of the product under the race detector
-	@$(if $(RACE),CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 GORACE=atexit_sleep_ms=0 $(TEST) -p 3 $(RACE) ./raft ./httpapi/... $(PRODUCT), \
-		echo "the race detector: needs a C compiler (apt-get install gcc libc6-dev)" | tee -a "$${PANDO_SKIPPED:-/dev/null}")
-
-# Each of these suites keeps a core busy, so they run one at a time. The other long suites mostly wait, and three of them
-# run at a time. The longest start first. Each suite's line in the output has the times to go by.
-COMPUTING = $(patsubst %,./test/%/,cluster/lives program/browser security/hostile security/hostile/v3 cluster/virtual)
-LONGEST   = $(patsubst %,./test/%/,cluster/scenario data/fault cluster/gray v3 data/offsite cluster/beside cluster/machines \
-	cluster/repair cluster/join)
-WAITING   = $(LONGEST) $(filter-out $(LONGEST) $(COMPUTING),$(call folders,$(LONG_FILES) $(SOME_LONG)))
-ONLY_LONG = $(LONG) -run '^($(LONG_TESTS))$$'
-.PHONY: test-long test-computing test-waiting
-test-long: tested-binary ## the long tests: faults, lives of clusters, real etcds, systemd, the browser
-	@(trap - INT; $(MAKE) test-computing) & $(MAKE) test-waiting; status=$$?; wait $$! && exit $$status
-test-computing: tested-binary
-	@$(ONLY_LONG) -p 1 $(COMPUTING)
-test-waiting: tested-binary
-	@$(ONLY_LONG) -p 3 $(WAITING)
 
 # One suite, with its long tests; see test/README.md.
 test-%: ## the folder test/% or test/*/%, such as test-kill, test-v3, test-cluster, test-lives or test-browser
@@ -171,9 +129,9 @@ compile-ports:
 	GOOS=darwin GOARCH=arm64 go build -ldflags=-w -o '$(PORTS)/darwin-arm64' .
 	GOOS=darwin GOARCH=arm64 go list -test -export ./... >/dev/null
 test-ports: tested-binary compile-ports ## links for macOS and FreeBSD, runs their code on Linux, and runs arm64 under QEMU
+	-@test/harness/install/packages.sh qemu-user strace
 	@PANDO_TEST_PORTS='$(PORTS)' $(LONG) ./test/program/ports
-	@PANDO_TEST_BINARY='$(PORTS)/portable' $(LONG) -p $(JOBS) -run '^Test(Conformance|CORS|Misc|Kill|SystemCallsMakeWritesDurable)$$|Lock' \
-		./test/conformance ./test/conformance/misc ./test/data/kill ./internal/cli/keycmd
+	@PANDO_TEST_BINARY='$(PORTS)/portable' $(LONG) -p $(JOBS) ./test/conformance ./test/conformance/misc ./test/data/kill ./internal/cli/keycmd
 	@$(TEST) -tags portable ./internal/host/netaddr
 
 .PHONY: test-faults
@@ -202,10 +160,10 @@ test-clients: tested-binary ## programs with real client libraries
 # Debian's runc and containerd would replace those of Docker.
 PODMAN = podman netavark aardvark-dns iptables iproute2 curl $(if $(shell command -v runc),,runc)
 .PHONY: test-image test-chart
-test-image: ## the Dockerfile and docker-compose.yml, with podman; needs root, and is not part of test-all
+test-image: ## the Dockerfile and docker-compose.yml, with podman; needs root
 	-@test/harness/install/packages.sh $(PODMAN) $(if $(shell command -v docker-compose),,docker-compose)
 	@$(LONG) ./test/program/image
-test-chart: ## the Helm chart on a Kubernetes of one node; needs root, and is not part of test-all
+test-chart: ## the Helm chart on a Kubernetes of one node; needs root
 	-@test/harness/install/packages.sh $(PODMAN) containernetworking-plugins catatonit openssl age \
 		$(if $(shell command -v containerd),,containerd) && test/harness/install/kubernetes.sh
 	-@test/harness/install/rclone.sh
@@ -260,7 +218,7 @@ bench-gray: ## bad disks and networks beside etcd 3.4: rewrites their table in d
 	$(MAKE) bench-page
 bench-timing: ## the bounds on time that tests state, one test at a time; needs a quiet machine
 	PANDO_TEST_TIMING=1 test/harness/install/with.sh "the bounds on time" $(LONG) -p 1 -parallel 1 \
-		$(call folders,$(shell grep -l -E 'timing\.(AtMost|Limit)' $(GO_FILES)))
+		$(sort $(dir $(shell grep -r -l -E --include='*.go' 'timing\.(AtMost|Limit)' .)))
 
 .PHONY: docs
 docs: ## the tables of docs/reference/settings.md and docs/reference/metrics.md, from the code; the chart's copy of the alerts

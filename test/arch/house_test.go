@@ -110,36 +110,6 @@ func exportedReceiver(f *ast.FuncDecl) bool {
 	return !ok || name.IsExported()
 }
 
-// TestEveryTestIsReached: the Makefile runs the tests without a build tag and those with the tag
-// long, so a test with any other tag would never run.
-func TestEveryTestIsReached(t *testing.T) {
-	for _, s := range sources(t) {
-		for _, group := range s.ast.Comments {
-			tag, ok := strings.CutPrefix(group.List[0].Text, "//go:build ")
-			if s.test && ok && tag != "long" {
-				t.Errorf("%s has the build constraint %q", s.name, tag)
-			}
-		}
-	}
-}
-
-var (
-	longCall  = regexp.MustCompile(`need\.Long\(`)
-	longFirst = regexp.MustCompile(`\nfunc Test\w+\(t \*testing\.T\) \{\n\tneed\.Long\(`)
-)
-
-// TestLongComesFirst: the Makefile finds need.Long only in the first line of a test. A test that
-// calls it elsewhere would never run.
-func TestLongComesFirst(t *testing.T) {
-	for _, s := range sources(t) {
-		text := must.Read(t, filepath.Join(root, s.name))
-		calls := len(longCall.FindAll(text, -1))
-		if calls > 0 && calls != len(longFirst.FindAll(text, -1)) {
-			t.Errorf("%s calls need.Long elsewhere than in the first line of a test", s.name)
-		}
-	}
-}
-
 // ownSeed matches the usual ways to get a seed that PANDO_TEST_SEED does not set.
 var ownSeed = regexp.MustCompile(`rapid\.(Make)?Check\(|(NewPCG\(|(seed|base) :?= )(uint64\(time\.Now|rand\.Uint)`)
 

@@ -14,9 +14,6 @@ import (
 
 func TestMain(m *testing.M) {
 	if lack := need.Kubernetes("kube-apiserver", "kubeadm"); lack != "" {
-		if need.Program("micromamba") != "" {
-			os.Exit(need.Excuse(lack))
-		}
 		os.Exit(need.LeaveOut(lack))
 	}
 	if lack := need.Program("ip"); lack != "" {

@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestPatroniWithAWrongClock gives each Pando in turn a wrong clock, as a follower and as the
 // leader, and kills it. The leader's key is never created anew, and one PostgreSQL is the primary.
 func TestPatroniWithAWrongClock(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	const day, year = 24 * time.Hour, 365 * 24 * time.Hour
 	pandos := cluster.Start(t, cluster.Options{Size: 3, Faults: true})

@@ -15,6 +15,7 @@ import (
 // TestPatroniLiveMove exchanges the three members of a running etcd 3.4 for Pandos, without
 // `patronictl pause`. PostgreSQL takes every write meanwhile.
 func TestPatroniLiveMove(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	need.Test(t, need.Program("etcd"))
 	path, _ := exec.LookPath("etcd") // it is there

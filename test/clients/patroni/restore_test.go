@@ -11,11 +11,13 @@ import (
 	"pando/test/harness/bucket"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestRestore loses Pando's disk under one Patroni for each API. Both continue with their certificates.
 func TestRestore(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	url, key := "file://"+t.TempDir()+"?every=1s", "--backup-key="+bucket.NewKey(t)
 	pando := managed.Start(t, 1, "--backup-url="+url, key)[0]

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 // TestPatroniShared moves a database from etcd: to etcd3: while it runs, a member at a time, by the steps of docs/reference/sharing.md. In between,
 // its members use different APIs, and take the leader's key from each other.
 func TestPatroniShared(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	pandos := cluster.Start(t, cluster.Options{Size: 3, Direct: true})
 	d := newDatabase(t, pandos, v2{t, pandos}, 2)

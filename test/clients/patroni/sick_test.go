@@ -14,10 +14,12 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/sick"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 )
 
 // TestPatroniKeepsItsPrimaryBesideASickMember lets the Pando that Patroni uses fall sick in each way.
 func TestPatroniKeepsItsPrimaryBesideASickMember(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	for _, mode := range []string{"etcd", "etcd3"} {
 		t.Run(mode, func(t *testing.T) {
@@ -46,6 +48,7 @@ func TestPatroniKeepsItsPrimaryBesideASickMember(t *testing.T) {
 // TestPatroniFailsOverBesideAFilledDisk fills the disk of the Pando that the primary uses, and then the disk of the
 // Pando that the replica uses. Patroni's keys are in the v3 database, which is the first to refuse writes.
 func TestPatroniFailsOverBesideAFilledDisk(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	for _, mode := range []string{"etcd", "etcd3"} {
 		t.Run(mode, func(t *testing.T) {

@@ -11,12 +11,14 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"pando/test/harness/need"
 )
 
-// ciSeeds run unless a variable asks for others. TestSeedsCover says what they are chosen for.
-var ciSeeds = []uint64{992, 3101, 3469, 17163}
+// plainSeeds run unless a variable asks for others. TestSeedsCover says what they are chosen for.
+var plainSeeds = []uint64{992, 3101, 3469, 17163}
 
-// mixedSeeds run after them: two short lives in which etcd and Pando are members together.
+// mixedSeeds are two short lives in which etcd and Pando are members together.
 var mixedSeeds = []uint64{firstMixedSeed + 7660, firstMixedSeed + 27575}
 
 // managedSeed is a cluster that is made with --init and --join.
@@ -31,11 +33,19 @@ var harmlessSeeds = []uint64{
 	firstHarmlessSeed + 10689, firstHarmlessSeed + 27678,
 }
 
-// TestLives runs the seeds of CI, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs lives until the
+// ciSeeds add one life each in which members join, are repaired, and are restored from a bucket.
+var ciSeeds = slices.Concat(plainSeeds, []uint64{managedSeed, firstRepairSeed + 1, firstBucketSeed})
+
+// fullSeeds run only with the build tag full.
+var fullSeeds = slices.Concat(mixedSeeds, machineSeeds, []uint64{firstBucketSeed + 1}, harmlessSeeds)
+
+// TestLives runs the seeds above, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs lives until the
 // time is up or one fails: the seeds from PANDO_LIVES_SEED on, or else random ones of each kind in turn.
 func TestLives(t *testing.T) {
-	seeds := slices.Concat(ciSeeds, mixedSeeds, []uint64{managedSeed, firstRepairSeed + 1},
-		machineSeeds, []uint64{firstBucketSeed, firstBucketSeed + 1}, harmlessSeeds)
+	seeds := ciSeeds
+	if need.IsFull() {
+		seeds = slices.Concat(ciSeeds, fullSeeds)
+	}
 	kinds := []uint64{
 		firstBucketSeed, firstHarmlessSeed, firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0,
 	}
@@ -70,14 +80,14 @@ func runSeed(t *testing.T, seed uint64) {
 	})
 }
 
-// TestSeedsCover fails when a change of the tables of steps calls for other seeds in CI.
+// TestSeedsCover fails when a change of the tables of steps calls for other seeds.
 func TestSeedsCover(t *testing.T) {
 	for _, kind := range []struct {
 		seeds    []uint64
 		steps    []string
 		patterns []string // for plan.String
 	}{
-		{ciSeeds, namesOf(steps), situations()},
+		{plainSeeds, namesOf(steps), situations()},
 		{mixedSeeds, mixedEssentials, nil},
 		{[]uint64{managedSeed}, managedEssentials, nil},
 		{machineSeeds, namesOf(hostSteps, founderSteps), nil},

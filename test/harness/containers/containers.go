@@ -39,7 +39,7 @@ const (
 func Scratch() string { return os.Getenv("PANDO_TEST_SANDBOX") }
 
 // Run builds Image and runs the tests, both in the sandbox and in the module's root. It returns the
-// exit code. If anything is lacking it skips them, also on CI, whose machine may allow no containers.
+// exit code. If anything is lacking it skips them, as need.Suite does.
 func Run(m *testing.M, lacks ...need.Lack) int {
 	if Scratch() != "" {
 		if out, err := exec.Command(scripts + "image.sh").CombinedOutput(); err != nil {
@@ -49,7 +49,7 @@ func Run(m *testing.M, lacks ...need.Lack) int {
 		return m.Run()
 	}
 	if lack := cmp.Or(need.Root(), need.Program("podman", "runc", "ip"), cmp.Or(lacks...), rights()); lack != "" {
-		return need.Excuse(lack)
+		return need.LeaveOut(lack)
 	}
 	if err := enterSandbox(); err != nil {
 		fmt.Fprintln(os.Stderr, err)

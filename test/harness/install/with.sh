@@ -1,7 +1,7 @@
 #!/bin/bash
 # usage: with.sh WHAT COMMAND [ARGUMENT ...]
 # Runs a command that needs all of what install.sh installs. Where that cannot be had, it says SKIP and why, and succeeds, except
-# on CI (CI=1 or PANDO_CI=1), where everything has to run. The file that PANDO_SKIPPED names gets the reason, see test/harness/run.
+# on CI (CI=1 or PANDO_CI=1), where everything has to run. The file that PANDO_TEST_REPORT names gets the reason, see test/harness/steps.sh.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 what=$1
@@ -19,7 +19,7 @@ if [ -z "${CI:-}${PANDO_CI:-}" ]; then
 	[ "$code" -eq 2 ] || cat "$said" >&2 # an installation was tried, and failed
 	reason="$what: $(tail -n 1 "$said")"
 	echo "SKIP  $reason"
-	[ -z "${PANDO_SKIPPED:-}" ] || echo "$reason" >>"$PANDO_SKIPPED"
+	[ -z "${PANDO_TEST_REPORT:-}" ] || echo "not run: $reason" >>"$PANDO_TEST_REPORT"
 	exit 0
 fi
 cat "$said" >&2

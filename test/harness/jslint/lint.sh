@@ -9,7 +9,7 @@ skip() {
 	local reason="the checks of JavaScript: $1"
 	[ -z "${CI:-}${PANDO_CI:-}" ] || { echo "$reason" >&2; exit 1; }
 	echo "SKIP  $reason"
-	echo "$reason" >>"${PANDO_SKIPPED:-/dev/null}"
+	echo "not run: $reason" >>"${PANDO_TEST_REPORT:-/dev/null}"
 	exit 0
 }
 

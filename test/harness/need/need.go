@@ -125,11 +125,6 @@ func LeaveOut(lack Lack) int {
 		fmt.Fprintf(os.Stderr, "everything has to run on CI, and this %s\n", lack)
 		return 1
 	}
-	return Excuse(lack)
-}
-
-// Excuse is LeaveOut for what even CI may be unable to install.
-func Excuse(lack Lack) int {
 	// By the second line `go test` knows that nothing ran.
 	fmt.Printf("%s%s\ntesting: warning: no tests to run\n", Mark, lack)
 	return 0
@@ -148,7 +143,7 @@ func first(lacks []Lack) Lack {
 }
 
 // ControlGroup makes a control group for the test in each hierarchy that systemd uses, and returns their folders. It skips the
-// test, also on CI, in a container that may not have any.
+// test in a container that may not have any.
 func ControlGroup(t testing.TB) (dirs []string) {
 	t.Helper()
 	name := "pando-test-" + rand.Text() // systemd expects one name in all hierarchies
@@ -158,13 +153,13 @@ func ControlGroup(t testing.TB) (dirs []string) {
 		}
 		dir := top + "/" + name
 		if err := os.Mkdir(dir, 0o755); err != nil {
-			t.Skip(Mark + "needs control groups that can be written")
+			Test(t, "needs control groups that can be written")
 		}
 		t.Cleanup(func() { removeGroup(dir) })
 		dirs = append(dirs, dir)
 	}
 	if dirs == nil {
-		t.Skip(Mark + "needs control groups")
+		Test(t, "needs control groups")
 	}
 	return dirs
 }
@@ -187,7 +182,7 @@ func MemoryGroup(t testing.TB, bytes int) (procs string) {
 			return dir + "/cgroup.procs"
 		}
 	}
-	t.Skip(Mark + "needs control groups that can limit memory")
+	Test(t, "needs control groups that can limit memory")
 	return ""
 }
 

@@ -1,10 +1,10 @@
-// Run is `go test` for the make targets: a package of which nothing ran says SKIP instead of ok, and what was skipped is listed
-// at the end with the reasons. Each package is reported as soon as it ends, with its elapsed time and its CPU time.
+// Run is `go test` for the make targets. Each package is reported as soon as it ends, with its elapsed
+// time and its CPU time. A package of which nothing ran says SKIP instead of ok. A report at the end
+// names the tests that failed and the reasons for skipping others, and counts the tests.
 //
 //	go run ./test/harness/run -count=1 ./test/data/fault/...
-//	go run ./test/harness/run -report FILE
 //
-// With PANDO_SKIPPED=FILE the list goes to the end of that file, for several runs to be reported at once.
+// With PANDO_TEST_REPORT=FILE the report is appended to that file instead, for test/harness/steps.sh.
 package main
 
 import (
@@ -23,25 +23,17 @@ import (
 	"pando/test/harness/need"
 )
 
-// skippedEnv names the file that collects what several runs have skipped.
-const skippedEnv = "PANDO_SKIPPED"
+// reportEnv names the file that collects the reports of several runs.
+const reportEnv = "PANDO_TEST_REPORT"
 
 func main() {
 	if len(os.Args) > 2 && os.Args[1] == timedFlag {
 		os.Exit(timed(os.Args[2:]))
 	}
-	if len(os.Args) == 3 && os.Args[1] == "-report" {
-		text, err := os.ReadFile(os.Args[2])
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		list(os.Stdout, strings.Split(strings.TrimSpace(string(text)), "\n"))
-		return
-	}
-	code, skipped, err := test(os.Args[1:], os.Stdout)
+	s := &summary{to: os.Stdout, packages: map[string]*pkg{}}
+	code, err := s.test(os.Args[1:])
 	if err == nil {
-		err = tell(skipped)
+		err = tell(s.report())
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -50,38 +42,36 @@ func main() {
 	os.Exit(code)
 }
 
-// tell lists what was skipped, or leaves that to the last of several runs.
-func tell(skipped []string) error {
-	file := os.Getenv(skippedEnv)
+// tell prints a report, or appends it to the file of reports, which need not be durable.
+func tell(report string) error {
+	file := os.Getenv(reportEnv)
 	if file == "" {
-		list(os.Stdout, skipped)
-		return nil
+		_, err := fmt.Print("\n", report)
+		return err
 	}
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	for _, s := range skipped {
-		fmt.Fprintln(f, s)
-	}
-	return f.Close()
+	_, err = f.WriteString(report)
+	return errors.Join(err, f.Close())
 }
 
-// list prints each reason once, with how often it held.
-func list(to io.Writer, reasons []string) {
+// report names each failure, and each reason for skipping with the number of times that it held.
+func (s *summary) report() string {
+	var text strings.Builder
 	count := map[string]int{}
-	for _, r := range reasons {
-		if r != "" {
-			count[r]++
-		}
+	for _, r := range s.skipped {
+		count[r]++
 	}
-	if len(count) == 0 {
-		return
-	}
-	fmt.Fprintln(to, "\nnot run:")
 	for _, r := range slices.Sorted(maps.Keys(count)) {
-		fmt.Fprintf(to, "  %3d  %s\n", count[r], r)
+		fmt.Fprintf(&text, "not run: %3d  %s\n", count[r], r)
 	}
+	for _, name := range s.failed {
+		fmt.Fprintln(&text, "FAILED:", name)
+	}
+	fmt.Fprintf(&text, "%d passed, %d failed, %d skipped\n", s.passed, len(s.failed), len(s.skipped))
+	return text.String()
 }
 
 // event is a line of `go test -json`; see `go doc test2json`.
@@ -90,23 +80,22 @@ type event struct {
 	Elapsed                       float64
 }
 
-// test runs `go test` and returns its exit code and the reasons for what was skipped, one for each test or package.
-func test(args []string, to io.Writer) (code int, skipped []string, err error) {
+// test runs `go test`, takes its events, and returns its exit code.
+func (s *summary) test(args []string) (code int, err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return 1, nil, err
+		return 1, err
 	}
 	wrapper := `"` + self + `" ` + timedFlag
 	cmd := exec.Command("go", append([]string{"test", "-json", "-exec", wrapper}, args...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
-		return 1, nil, err
+		return 1, err
 	}
 	if err := cmd.Start(); err != nil {
-		return 1, nil, err
+		return 1, err
 	}
-	s := summary{to: to, packages: map[string]*pkg{}}
 	for r := bufio.NewReader(out); err == nil; {
 		var line []byte
 		if line, err = r.ReadBytes('\n'); len(line) > 0 {
@@ -116,24 +105,26 @@ func test(args []string, to io.Writer) (code int, skipped []string, err error) {
 	err = cmd.Wait()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
-		return exit.ExitCode(), s.skipped, nil
+		return exit.ExitCode(), nil
 	}
-	return 0, s.skipped, err
+	return 0, err
 }
 
 // summary turns events into a line for each package, and the output of what failed.
 type summary struct {
 	to       io.Writer
 	packages map[string]*pkg
-	skipped  []string
+	passed   int
+	failed   []string // tests, and packages that failed outside any test
+	skipped  []string // a reason for each skipped test, subtest or package
 }
 
 // pkg is what is known of a package whose tests run.
 type pkg struct {
-	ran, skipped int // tests, without those inside of others
-	reasons      []string
-	cpu          string
-	output       []event // of what has not passed
+	passed, failed, skipped int // tests, without those inside of others
+	reasons                 []string
+	cpu                     string
+	output                  []event // of what has not passed
 }
 
 func (s *summary) take(line []byte) {
@@ -172,11 +163,22 @@ func (s *summary) take(line []byte) {
 			p.output = slices.DeleteFunc(p.output, func(o event) bool { return o.Test == e.Test })
 		}
 		if !strings.Contains(e.Test, "/") {
-			p.ran++
-			if e.Action == "skip" {
-				p.skipped++
-			}
+			s.count(e, p)
 		}
+	}
+}
+
+// count notes how a top-level test has ended.
+func (s *summary) count(e event, p *pkg) {
+	switch e.Action {
+	case "pass":
+		p.passed++
+		s.passed++
+	case "fail":
+		p.failed++
+		s.failed = append(s.failed, e.Package+" "+e.Test)
+	case "skip":
+		p.skipped++
 	}
 }
 
@@ -186,8 +188,11 @@ func (s *summary) end(e event, p *pkg) {
 	switch {
 	case e.Action == "fail":
 		printFailures(s.to, p.output)
-	case p.ran > p.skipped:
-		fmt.Fprintf(s.to, "ok    %s  %.1fs, CPU %s, passed: %d", e.Package, e.Elapsed, p.cpu, p.ran-p.skipped)
+		if p.failed == 0 {
+			s.failed = append(s.failed, e.Package)
+		}
+	case p.passed > 0:
+		fmt.Fprintf(s.to, "ok    %s  %.1fs, CPU %s, passed: %d", e.Package, e.Elapsed, p.cpu, p.passed)
 		if p.skipped > 0 {
 			fmt.Fprintf(s.to, ", skipped: %d", p.skipped)
 		}

@@ -28,6 +28,7 @@ func TestSummary(t *testing.T) {
 {"Action":"pass","Package":"p/bad","Test":"TestF"}
 {"Action":"output","Package":"p/bad","Output":"FAIL\tp/bad\n"}
 {"Action":"fail","Package":"p/bad"}
+{"Action":"fail","Package":"p/hung"}
 `) {
 		s.take([]byte(line))
 	}
@@ -39,10 +40,15 @@ FAIL	p/bad
 `; out.String() != want {
 		t.Errorf("got\n%swant\n%s", &out, want)
 	}
-	out.Reset()
-	list(&out, append(s.skipped, "needs etcd"))
-	if want := "\nnot run:\n    2  needs etcd\n    1  needs root (sudo make test-all)\n"; out.String() != want {
-		t.Errorf("got %q, want %q", &out, want)
+	s.skipped = append(s.skipped, "needs etcd")
+	want := `not run:   2  needs etcd
+not run:   1  needs root (sudo make test-all)
+FAILED: p/bad TestE
+FAILED: p/hung
+3 passed, 2 failed, 3 skipped
+`
+	if got := s.report(); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
 

@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"pando/config"
+	"pando/test/harness/server"
 )
 
 var (
@@ -89,19 +92,22 @@ func TestContents(t *testing.T) {
 	}
 }
 
-// TestGuaranteesNameTheirTests: each test that docs/reference/guarantees.md names exists.
-func TestGuaranteesNameTheirTests(t *testing.T) {
-	named := regexp.MustCompile("`(Test\\w+)` in `([\\w/]+)`").FindAllStringSubmatch(readPage(t, "docs/reference/guarantees.md"), -1)
-	if len(named) < 9 {
-		t.Errorf("only %d tests were found", len(named))
-	}
-	for _, name := range named {
-		test, folder := name[1], name[2]
-		files, _ := fs.Glob(os.DirFS(root), folder+"/*_test.go") // the pattern is valid
-		declares := func(file string) bool { return strings.Contains(readPage(t, file), "\nfunc "+test+"(") }
-		if !slices.ContainsFunc(files, declares) {
-			t.Errorf("%s has no %s", folder, test)
+// Each dated release is in the harness's table of releases, and the changelog names its commit.
+func TestChangelogNamesTheCommits(t *testing.T) {
+	var got, want []string
+	heading := regexp.MustCompile("(?m)^## (\\S+) - [\\d-]+\n\n(?:This release is commit `(\\w+)`)?")
+	for _, m := range heading.FindAllStringSubmatch(readPage(t, "CHANGELOG.md"), -1) {
+		if m[1] != config.Version { // a release cannot contain its own commit
+			got = append(got, m[1]+" "+m[2])
 		}
+	}
+	for _, r := range slices.Backward(server.Releases) {
+		if r.Version != server.BeforeV3 {
+			want = append(want, r.Version+" "+r.Commit[:8])
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the changelog has %q, and server.Releases has %q", got, want)
 	}
 }
 

@@ -15,11 +15,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	lack := need.Kubernetes("helm")
-	if lack != "" && need.Program("micromamba") != "" {
-		os.Exit(need.Excuse(lack))
-	}
-	os.Exit(need.Suite(m, lack))
+	os.Exit(need.Suite(m, need.Kubernetes("helm")))
 }
 
 const chart = "../../../packaging/helm/pando"

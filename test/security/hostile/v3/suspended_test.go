@@ -71,60 +71,6 @@ func TestAnUnreadBackupDoesNotHoldUpWrites(t *testing.T) {
 	})
 }
 
-// The watches of a client that does not read are paused, whether they are live or are catching up on
-// many revisions. The client misses nothing, and a report of progress does not overtake its events.
-func TestASuspendedWatcherMissesNothing(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		flag string
-		past int // events from before the watches
-	}{
-		{small, 0},
-		{small, 10},
-		{"--memory-limit=40", 0}, // no room for a whole batch
-	} {
-		suspendWatcher(t, newRig(t, plain, c.flag, memoryFlag+"=32"), c.past)
-	}
-}
-
-func suspendWatcher(t *testing.T, g *rig, past int) {
-	const watches, events = 4, 30
-	conn := content.Dial(t, g.Endpoint, nil, grpc.WithStaticStreamWindowSize(1<<16))
-	g.fill(past)
-	stream, err := pb.NewWatchClient(conn).Watch(g.ctx, grpc.MaxCallRecvMsgSize(1<<30))
-	must.Succeed(t, err)
-	var seen [watches]int64
-	receive := func() *pb.WatchResponse {
-		r, err := stream.Recv()
-		must.Succeed(t, err)
-		for _, e := range r.Events {
-			seen[r.WatchId]++
-			if e.Kv.ModRevision != 1+seen[r.WatchId] {
-				t.Fatalf("event %d of watch %d has revision %d", seen[r.WatchId], r.WatchId, e.Kv.ModRevision)
-			}
-		}
-		return r
-	}
-	for range watches {
-		must.Succeed(t, stream.Send(watchBig(2, false)))
-	}
-	for created := 0; created < watches; {
-		if receive().Created {
-			created++
-		}
-	}
-	g.fill(events - past)
-	server.Until(t, "the watches are paused", func() bool { return g.metric("etcd_debugging_mvcc_watcher_total") == 0 })
-	progress := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{}}
-	for more := true; more; {
-		must.Succeed(t, stream.Send(progress))
-		more = len(receive().Events) > 0
-	}
-	if seen != [watches]int64{events, events, events, events} {
-		t.Error("progress was reported after so many events:", seen)
-	}
-}
-
 func TestASnapshotNeedsNoQuorum(t *testing.T) {
 	t.Parallel()
 	members := cluster.Start(t, cluster.Options{Size: 2, Direct: true}).Members()

@@ -1,6 +1,6 @@
 //go:build long
 
-package server
+package binaries
 
 import (
 	"os/exec"
@@ -8,10 +8,9 @@ import (
 	"testing"
 
 	"pando/config"
+	"pando/test/harness/server"
 )
 
-// TestBinariesBuild also fills the cache of binaries before the long suites begin. Otherwise a test
-// would build a binary on a busy machine, while its cluster waits.
 func TestBinariesBuild(t *testing.T) {
 	check := func(name, version string, build func(testing.TB) string) {
 		t.Run(name, func(t *testing.T) {
@@ -22,8 +21,8 @@ func TestBinariesBuild(t *testing.T) {
 			}
 		})
 	}
-	check("faults", config.Version, BuildFaults)
-	for _, r := range Releases {
-		check(r.Version, r.Version, ReleaseFunc(r.Version))
+	check("faults", config.Version, server.BuildFaults)
+	for _, r := range server.Releases {
+		check(r.Version, r.Version, server.ReleaseFunc(r.Version))
 	}
 }
