@@ -73,8 +73,10 @@ func TestABodyThatIsNotReadIsNotWaitedForEither(t *testing.T) {
 			c := dial()
 			start := time.Now()
 			c.Send(request + " HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{")
-			if _, err := io.Copy(io.Discard, c.Reader); err != nil || time.Since(start) != pace.Timeout {
-				t.Errorf("%s: %v after %v", request, err, time.Since(start))
+			_, err := io.Copy(io.Discard, c.Reader)
+			took := time.Since(start) // Go 1.27 lingers for half a second before it closes the connection
+			if err != nil || took.Truncate(time.Second) != pace.Timeout {
+				t.Errorf("%s: %v after %v", request, err, took)
 			}
 		}
 		if g.View().Index != 3 {

@@ -2,23 +2,13 @@ package jsonstring
 
 import (
 	"bytes"
-	"encoding/json"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
+	"pando/test/harness/etcdjson"
 	"pando/test/harness/seeds"
 )
-
-// likeEncodingJSON is what encoding/json makes of a string, without the quotes.
-func likeEncodingJSON(t *testing.T, s string) []byte {
-	t.Helper()
-	b, err := json.Marshal(s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b[1 : len(b)-1]
-}
 
 const record = `{"api_url":"http://10.0.0.11:8008/patroni","state":"running","role":"replica","timeline":3}`
 
@@ -43,10 +33,10 @@ var oddStrings = []string{
 
 func TestAppend(t *testing.T) {
 	for _, s := range oddStrings {
-		if got, want := Append(nil, s), likeEncodingJSON(t, s); !bytes.Equal(got, want) {
+		if got, want := Append(nil, s), etcdjson.Escape(s); !bytes.Equal(got, want) {
 			t.Errorf("%q: %s, want %s", s, got, want)
 		}
-		long := bytes.ReplaceAll(bytes.ReplaceAll(likeEncodingJSON(t, s), []byte(`\b`), []byte(`\u0008`)), []byte(`\f`), []byte(`\u000c`))
+		long := bytes.ReplaceAll(bytes.ReplaceAll(etcdjson.Escape(s), []byte(`\b`), []byte(`\u0008`)), []byte(`\f`), []byte(`\u000c`))
 		if got := AppendLong(nil, s); !bytes.Equal(got, long) {
 			t.Errorf("%q: %s, want %s", s, got, long)
 		}
@@ -59,7 +49,7 @@ func TestBytesAfterAQuote(t *testing.T) {
 	room := make([]byte, 0, 100)
 	for pair := range 1 << 16 {
 		s := `"abcdefgh`[:1+pair%9] + string([]byte{byte(pair >> 8), byte(pair)}) + `x"\xxxxx`
-		if got, want := Append(room, s), likeEncodingJSON(t, s); !bytes.Equal(got, want) {
+		if got, want := Append(room, s), etcdjson.Escape(s); !bytes.Equal(got, want) {
 			t.Fatalf("%q: %s, want %s", s, got, want)
 		}
 	}
@@ -71,7 +61,7 @@ func FuzzString(f *testing.F) {
 		f.Add(s, uint8(255))
 	}
 	f.Fuzz(func(t *testing.T, s string, n uint8) {
-		want := likeEncodingJSON(t, s)
+		want := etcdjson.Escape(s)
 		if got := Append(make([]byte, 0, n), s); !bytes.Equal(got, want) {
 			t.Fatalf("%q: %s, want %s", s, got, want)
 		}

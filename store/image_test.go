@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/etcdjson"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 )
@@ -114,10 +115,7 @@ func TestLongText(t *testing.T) {
 			value := strings.Repeat("x", shift) + strings.Repeat(unit, 3*imageBuffer/len(unit))
 			applyAll(s, putKey("/a", value))
 			image := imageOf(t, s.Image())
-			want, err := json.Marshal(value)
-			if err != nil {
-				t.Fatal(err)
-			}
+			want := []byte(`"` + string(etcdjson.Escape(value)) + `"`)
 			if n := bytes.Count(image, want); n != 2 {
 				t.Fatalf("%q after %d bytes: found %d times, not in the tree and the history", unit, shift, n)
 			}

@@ -1,7 +1,6 @@
 package keysapi
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http/httptest"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
 	"pando/store"
+	"pando/test/harness/etcdjson"
 )
 
 // Long strings go out in pieces; the cuts must not show.
@@ -22,11 +22,7 @@ func TestLongStringsAreCutBetweenCharacters(t *testing.T) {
 			enc.string(long)
 			enc.end()
 			enc.free()
-			want, err := json.Marshal(long)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got := w.Body.String(); got != string(want[1:len(want)-1]) {
+			if w.Body.String() != string(etcdjson.Escape(long)) {
 				t.Errorf("%q, %d bytes further on: cut in the wrong place", s, shift)
 			}
 		}

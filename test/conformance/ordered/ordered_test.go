@@ -1,7 +1,7 @@
 package ordered
 
 import (
-	"strings"
+	"regexp"
 	"testing"
 )
 
@@ -25,7 +25,7 @@ func TestParseRefuses(t *testing.T) {
 		`[{"a":{"b":1,"c":2,"b":3}}]`: `"b" occurs twice`,
 		`{"a":1}{"b":2}`:              "more than one",
 		`{"a":1} x`:                   "more than one",
-		`{"a":1`:                      "EOF",
+		`{"a":1`:                      "EOF|unexpected end",
 		`{"a" 1}`:                     "invalid character",
 		`[1,]`:                        "invalid character",
 		"\"\n\"":                      "invalid character",
@@ -33,7 +33,7 @@ func TestParseRefuses(t *testing.T) {
 		v, err := Parse([]byte(text))
 		if err == nil {
 			t.Errorf("%q: read as %s", text, String(v))
-		} else if !strings.Contains(err.Error(), want) {
+		} else if !regexp.MustCompile(want).MatchString(err.Error()) {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
 	}
