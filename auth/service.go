@@ -5,13 +5,12 @@ import (
 	"hash/maphash"
 	"slices"
 	"strings"
-	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
-	"golang.org/x/time/rate"
 
 	"pando/internal/logs/logmark"
+	"pando/internal/logs/seldom"
 	"pando/store"
 )
 
@@ -37,13 +36,12 @@ type Service struct {
 	users    parsedFiles[account]
 	roles    parsedFiles[entry]
 	// wrong keeps a flood of wrong passwords from flooding the log.
-	wrong rate.Sometimes
+	wrong seldom.Limiter
 }
 
 // NewService returns the service of a member. Nothing has to be closed.
 func NewService(m Member, log *zap.Logger) *Service {
-	s := &Service{member: m, log: log, queues: newQueues(), keyed: newKeyed(), cost: bcryptCost, decoy: bcryptDecoy,
-		wrong: rate.Sometimes{First: 3, Interval: 10 * time.Second}}
+	s := &Service{member: m, log: log, queues: newQueues(), keyed: newKeyed(), cost: bcryptCost, decoy: bcryptDecoy}
 	s.proven.seed = maphash.MakeSeed()
 	return s
 }
@@ -139,11 +137,11 @@ func (s *Service) AllowRoot(ctx context.Context, v *store.View, c Credentials) e
 
 // reportWrong tells the log of some of the logins that fail.
 func (s *Service) reportWrong(c Credentials) {
-	s.wrong.Do(func() {
+	if note, ok := s.wrong.AllowClient("", c.User, c.From); ok {
 		name := c.User[:min(len(c.User), 64)]
 		s.log.Warn("wrong user name or password (not every attempt is logged)", zap.String("user", name), zap.String("from", c.From),
-			logmark.Clients)
-	})
+			note, logmark.Clients)
+	}
 }
 
 // Users returns the users, in the order of their names. Hidden ones, whose name begins with an underscore, are left out.
