@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/tasks"
+	"pando/internal/endpoint/v2key"
 )
 
 // completions are what shells load. Each asks the program itself for the words that may come next.
@@ -205,10 +205,11 @@ const maxCompletions = 10_000
 
 // keysBelow lists the directory that a half-written key is in.
 func keysBelow(ctx context.Context, s *session.Session, begun string) (keys []string) {
-	dir := path.Dir(session.Slashed(begun) + "x")
+	typedDir := begun[:strings.LastIndex(begun, "/")+1]
+	dir := v2key.Clean(typedDir)
 	o := keyspace.ReadOptions{GetOptions: client.GetOptions{Sorted: true}, NoValues: true}
 	if s.V3 {
-		dir = cmp.Or(begun[:strings.LastIndex(begun, "/")+1], keyspace.Root)
+		dir = cmp.Or(typedDir, keyspace.Root)
 		o.First, o.Last = begun, begun+"\xff"
 	}
 	c, err := s.NewClient()

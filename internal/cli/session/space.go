@@ -104,9 +104,6 @@ func (s *Session) CleanName(word string) string {
 	return v2key.Name(word)
 }
 
-// Slashed returns a half-written v2 key with exactly one leading slash.
-func Slashed(key string) string { return "/" + strings.TrimLeft(key, "/") }
-
 // KeyArg returns the key that the first argument names.
 func (s *Session) KeyArg(words []string) (string, error) {
 	if len(words) == 0 || s.KeyName(words[0]) == "" {
