@@ -148,6 +148,11 @@ func useRestricted(t *testing.T, v3 bool) {
 		})
 	}
 	t.Run("no refusal is left", func(t *testing.T) { wantNoRefusal(t, s) })
+	// v2's commands probe v3 without a login. A user cannot keep a request out of the history as a probe.
+	history := clitest.Run(t, s, "-u root:pw history")
+	if strings.Contains(history, "Range") != v3 {
+		t.Errorf("refused probes must be recorded if and only if they have a login:\n%s", history)
+	}
 	must.Return(t)(root.Set(t.Context(), "/app/k", "1", client.SetOptions{}))
 	must.Return(t)(root.Set(t.Context(), "/public", "1", client.SetOptions{}))
 	for line, key := range refused {

@@ -127,7 +127,9 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 	answer, err := next(timed, request)
 	took := time.Since(began)
 	m.ended(status.Code(err), took)
-	if err != nil {
+	// A probe without a login learns only that v3 has passwords, which is public.
+	anonymousProbe := probe && errors.Is(err, rpctypes.ErrGRPCUserEmpty)
+	if err != nil && !anonymousProbe {
 		o.callers.recordRefusal(timed.client, info.FullMethod, request, err)
 	}
 	if err != nil && !probe && !isHealthCheck(request, err) {
@@ -208,7 +210,7 @@ func keyOf(request any) []byte {
 	return nil
 }
 
-// isProbe reports whether Pando's client only looks for v3 keys where its user has asked for v2's.
+// isProbe reports whether Pando's client only looks for keys that its command can do without.
 // Counting that would show a v3 program in `pando share` and `pando top` where there is none.
 func isProbe(ctx context.Context, request any) bool {
 	r, ok := request.(*pb.RangeRequest)
