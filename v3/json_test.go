@@ -2,6 +2,7 @@ package v3
 
 import (
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -42,6 +43,7 @@ func TestJSONSpellings(t *testing.T) {
 }
 
 // TestJSONRefusals: nothing is guessed, and the error names the field.
+// Where a pattern has two wordings, the second comes from the decoder of Go 1.27.
 func TestJSONRefusals(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"compare":[{"result":"NOTEQUAL"}]}`:               `result must be one of "EQUAL", "GREATER", "LESS", "NOT_EQUAL"`,
@@ -56,16 +58,16 @@ func TestJSONRefusals(t *testing.T) {
 		`{"compare":[{"version":1,"value":"YQ=="}]}`:        "version and value exclude each other",
 		`{"compare":[null]}`:                                "compare must not have null",
 		`{"compare":{}}`:                                    "compare must be a list",
-		`{"compare":[`:                                      "unexpected EOF",
-		`{"compare":[]`:                                     "unexpected EOF",
+		`{"compare":[`:                                      "unexpected (EOF|end)",
+		`{"compare":[]`:                                     "unexpected (EOF|end)",
 		`{"compare":[],}`:                                   "invalid character",
 		`{"compare":[]]`:                                    "invalid character",
 		`[]`:                                                "the request must be an object",
 		`{"success":[{"request_put":{"prev_kv":"false"}}]}`: "prev_kv must be true or false",
-		strings.Repeat(`{"success":[{"request_txn":`, maxJSONDepth) + `{}`: "nested too deeply",
+		strings.Repeat(`{"success":[{"request_txn":`, maxJSONDepth) + `{}`: "nested too deeply|exceeded max depth",
 	} {
 		err := newJSONDecoder(strings.NewReader(text)).Decode(new(pb.TxnRequest))
-		if err == nil || !strings.Contains(err.Error(), want) {
+		if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
 			t.Errorf("%.60s: %v, want %s", text, err, want)
 		}
 	}
