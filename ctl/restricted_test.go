@@ -18,7 +18,7 @@ import (
 )
 
 // startRestricted starts a server with passwords in both APIs. Only one API has the user app, who
-// may read and write /app/*, take the lock job, and read /public.
+// may read and write /app/*, take the lock job, read /public, and write /inbox.
 func startRestricted(t *testing.T, v3 bool) *server.Server {
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--bcrypt-cost=4", "--enable-v3"}})
 	ctx, rights := t.Context(), []string{"/app/*", "/_locks/job*"}
@@ -29,6 +29,7 @@ func startRestricted(t *testing.T, v3 bool) *server.Server {
 		if inV3 == v3 {
 			must.Succeed(t, accounts.AddRole(ctx, "app"))
 			must.Succeed(t, accounts.GrantRole(ctx, "app", client.Grants{Read: append(rights, "/public"), Write: rights}))
+			must.Succeed(t, accounts.GrantRole(ctx, "app", client.Grants{Write: []string{"/inbox"}}))
 			must.Succeed(t, accounts.AddUser(ctx, "app", "pw"))
 			must.Succeed(t, accounts.GrantUser(ctx, "app", []string{"app"}))
 		}
@@ -93,7 +94,11 @@ var restrictedUses = []restrictedUse{
 	{"elect --ttl 1h /app/leader me -- true", works, lacking},
 	{"lock --ttl 1h job -- true", works, lacking},
 	{"lock --ttl 1h foreign -- true", "/_locks/foreign", lacking},
+	{"set /inbox 1", works, works},
+	{"rm /inbox", works, works},
 	{"rm -r /app/", "/app", works},
+	{"set /app/last 1", works, works},
+	{"rm -r /app", "/app", works},
 }
 
 // notForKeys are the first words of the commands that are for root, or need no right to any key.

@@ -132,7 +132,7 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 	if err != nil && !anonymousProbe {
 		o.callers.recordRefusal(timed.client, info.FullMethod, request, err)
 	}
-	if err != nil && !probe && !isHealthCheck(request, err) {
+	if err != nil && !probe && !expectsDenial(ctx, request, err) {
 		o.callers.logRefusal(timed.client, info.FullMethod, request, err)
 	}
 	if o.slow.Is(took) && strings.HasPrefix(info.FullMethod, ownServices) {
@@ -214,13 +214,19 @@ func keyOf(request any) []byte {
 // Counting that would show a v3 program in `pando share` and `pando top` where there is none.
 func isProbe(ctx context.Context, request any) bool {
 	r, ok := request.(*pb.RangeRequest)
-	return ok && r.KeysOnly && r.Limit == 1 && metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
+	return ok && r.KeysOnly && r.Limit == 1 && hasProbeMark(ctx)
 }
 
-// isHealthCheck reports whether err is the refusal that `etcdctl endpoint health` takes for success.
-func isHealthCheck(request any, err error) bool {
+func hasProbeMark(ctx context.Context) bool {
+	return metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
+}
+
+// expectsDenial reports whether err is a lack of rights that does not fail the client's command.
+// `etcdctl endpoint health` takes it for success, and Pando's client then sends a narrower request.
+func expectsDenial(ctx context.Context, request any, err error) bool {
 	r, ok := request.(*pb.RangeRequest)
-	return ok && string(r.Key) == "health" && len(r.RangeEnd) == 0 && errors.Is(err, rpctypes.ErrGRPCPermissionDenied)
+	isHealthCheck := ok && string(r.Key) == "health" && len(r.RangeEnd) == 0
+	return errors.Is(err, rpctypes.ErrGRPCPermissionDenied) && (isHealthCheck || hasProbeMark(ctx))
 }
 
 // slowCall says where the time of a call went.

@@ -192,10 +192,11 @@ func (v *V3) transact(ctx context.Context, txn *pb.TxnRequest, o ...grpc.CallOpt
 // was before, unless the caller may write but not read.
 func (v *V3) change(ctx context.Context, c condition, op *pb.RequestOp) (*client.Response, error) {
 	txn := &pb.TxnRequest{Compare: c.compares(), Success: []*pb.RequestOp{rangeOp(c.key), op}}
+	firstTry := asProbe(ctx)
 	if txn.Compare != nil {
-		txn.Failure = txn.Success[:1]
+		txn.Failure, firstTry = txn.Success[:1], ctx
 	}
-	r, err := v.transact(ctx, txn)
+	r, err := v.transact(firstTry, txn)
 	if denied(err) && txn.Compare == nil {
 		txn.Success = txn.Success[1:]
 		r, err = v.transact(ctx, txn)

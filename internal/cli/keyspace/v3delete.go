@@ -69,12 +69,12 @@ func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, err
 		}
 	}
 	txn := &pb.TxnRequest{Success: []*pb.RequestOp{deleteOp(below), deleteOp(span{from: dir})}}
-	done, err := v.transact(ctx, txn, v3conn.Slow{})
+	done, err := v.transact(asProbe(ctx), txn, v3conn.Slow{})
 	if denied(err) { // the rights may cover only the prefix
 		if self, _ := r.optionalKey(ctx, dir); self == nil {
 			txn.Success = txn.Success[:1]
-			done, err = v.transact(ctx, txn, v3conn.Slow{})
 		}
+		done, err = v.transact(ctx, txn, v3conn.Slow{}) // the server warns if it refuses this one
 	}
 	if err != nil {
 		return nil, err

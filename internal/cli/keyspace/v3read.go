@@ -95,8 +95,8 @@ func (d *directory) open(ctx context.Context, dir string) error {
 	return err
 }
 
-// asProbe marks requests for one key's name, whose refusal the client expects. Pando neither warns of
-// that refusal, nor counts the request as a use of the directory.
+// asProbe marks requests for which the user may lack the right, although the command will succeed.
+// Pando does not warn of that refusal. Nor does it count a marked read as a use of the directory.
 func asProbe(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "pando-probe", "true")
 }
