@@ -118,30 +118,39 @@ async function keyInPlaceOfADirectory({ page, url, dialog, click, sees, open, un
 }
 
 /** @param {User} user */
-async function stops({ page, url, dialog, rows, click, sees, open, undo, confirm }) {
-  for (let i = 100; i < 220; i++) await put(url, '/many/' + i, { value: '1' });
-  const whole = await treeOf(url, '/many');
-  await remove(url, '/many');
-  await open('/many');
+async function longHistory({ url, rows, click, sees, open }) {
+  for (let i = 100; i < 220; i++) await put(url, '/long/' + i, { value: '1' });
+  await remove(url, '/long');
+  await open('/long');
   await sees('21 older changes are not shown.');
   await click('Show more');
   await rows.nth(120).waitFor();
+}
+
+// The page writes four keys at a time. A slow browser draws the page after each four, and one wait
+// covers a whole undo. So this directory is small, and has a short history.
+/** @param {User} user */
+async function stops({ page, url, dialog, click, sees, open, undo, confirm }) {
+  for (let i = 100; i < 121; i++) await put(url, '/many/' + i, { value: '1' });
+  const whole = await treeOf(url, '/many');
+  await remove(url, '/many');
+  await open('/many');
   await undo('directory removed');
-  await hold(page, '**/many/140?*', () => click('Make 120 changes'), async () => {
-    await dialog.getByText('40 of 120').waitFor();
+  await hold(page, '**/many/104?*', () => click('Make 21 changes'), async () => {
+    await dialog.getByText('4 of 21').waitFor();
     await click('Stop');
     // It loses its role at once, but tells the page only with the next frame.
     await page.locator('dialog').waitFor({ state: 'detached' });
   });
-  await sees('Stopped. 44 of 120 changes were made.');
-  assert.equal((await get(url, '/many')).nodes.length, 44);
+  await sees('Stopped. 8 of 21 changes were made.');
+  assert.equal((await get(url, '/many')).nodes.length, 8);
 
   // A failure stops it too, and another undo does the rest.
-  await page.route('**/many/150?*', (route) => route.fulfill({ status: 503, json: { errorCode: 300, cause: 'no leader' } }), { times: 1 });
+  await page.route('**/many/114?*', (route) => route.fulfill({ status: 503, json: { errorCode: 300, cause: 'no leader' } }), { times: 1 });
   await undo('directory removed');
-  await confirm('Stopped: no leader. 7 of 76 changes were made.');
+  await confirm('Stopped: no leader. 7 of 13 changes were made.');
   await undo('directory removed');
-  await confirm('69 changes were made.');
+  await confirm('6 changes were made.');
   assert.deepEqual(await treeOf(url, '/many'), whole);
 }
 
@@ -202,8 +211,8 @@ async function withoutRoutes({ page, url, sees, open, undo }) {
 }
 
 journey({ timezoneId: 'Asia/Tokyo' }, async (page, url) => {
-  for (const part of [loadsOnDemand, removedDirectory, changesAfterThePreview, keyInPlaceOfADirectory, stops, oddNames,
-    byTime, withoutRoutes]) {
+  for (const part of [loadsOnDemand, removedDirectory, changesAfterThePreview, keyInPlaceOfADirectory, longHistory,
+    stops, oddNames, byTime, withoutRoutes]) {
     await part(userOf(page, url));
   }
 });
