@@ -36,7 +36,7 @@ func (p *parts) v2API() http.Handler {
 		o.Self = &httpapi.Self{TrustedProxies: cfg.Self.TrustedProxies}
 	}
 	if cfg.UI != "off" {
-		o.Page = ui.Handler(ui.Options{ReadOnly: cfg.UI == "readonly", V3: p.v3Keys}, p.status)
+		o.Page = ui.Handler(ui.Options{ReadOnly: cfg.UI == "readonly", V3: p.v3Keys, Guards: p.guards}, p.status)
 	}
 	leaders := leaderless.New(m.WatchLeader, leaderPatience*cfg.Election)
 	leaders.OnLoss = m.Store.Hub().WakeAll
@@ -90,4 +90,22 @@ func (p *parts) v3Keys() ui.V3 {
 		return ui.V3Used
 	}
 	return ui.V3Unused
+}
+
+// guards is ui.Options.Guards. It tells only what anybody can find out elsewhere.
+func (p *parts) guards() (words []string) {
+	now := p.guard.Now()
+	if now.V2 {
+		words = append(words, "v2")
+	}
+	if now.V3 {
+		words = append(words, "v3")
+	}
+	if now.Any() && len(now.Shares) > 0 {
+		words = append(words, "shares")
+	}
+	if now.Any() && p.enrollment != nil {
+		words = append(words, "ca")
+	}
+	return words
 }

@@ -58,12 +58,13 @@ type Tree = import('./page/tree.js').Tree;
 type Editing = ReturnType<typeof import('./page/editing.js').editingOf>;
 
 /** How an API spells the names of its keys. */
-type Names = Omit<typeof import('./page/names.js'), 'home' | 'top' | 'unescape'> & { home: string; top: string };
+type Names = Omit<typeof import('./page/names.js'), 'home' | 'access' | 'top' | 'unescape'>
+  & { home: string; access: string; top: string };
 
 type Rename = (name: string) => string;
 
 /** What an address shows. */
-interface Place { key?: string; search?: string; values?: boolean; cluster?: boolean }
+interface Place { key?: string; search?: string; values?: boolean; cluster?: boolean; access?: boolean }
 
 /** An error, with the fields of an ApiError if the server has refused. unknown: see written in api.js. */
 type Failure = Error & { status?: number; code?: number; denied?: boolean; stranger?: boolean; unknown?: boolean };
@@ -71,15 +72,54 @@ type Failure = Error & { status?: number; code?: number; denied?: boolean; stran
 type Conditions = { prevIndex?: number; prevExist?: boolean };
 type Query = Record<string, string | number | boolean | undefined>;
 
+/** The keys that a permission covers: one key, all with that prefix, or in v3 all up to end. */
+interface Grant { key: string; prefix?: boolean; end?: string }
+
+interface Role { name: string; read: Grant[]; write: Grant[]; guest?: boolean }
+interface User { name: string; roles: string[] }
+
+/**
+ * A place where the tree begins. A stem is the /web of v2's pattern /web*. It may be a key or a
+ * directory, and is shown only while it exists.
+ */
+interface Root { key: string; kind: 'dir' | 'stem' | 'key' }
+
+/** What the user has typed to sign in, without the password. */
+interface Login { name: string; paths?: string }
+
+/** Who uses an API, and which requests are worth sending. */
+interface Session {
+  known: boolean; // the other fields are valid
+  login: Login;
+  user: string; // by password or by certificate
+  grants: Grant[]; // for reading
+  roots: Root[];
+  note: string; // says what the tree lacks
+  restricted: boolean; // this API has passwords, and the user is not its root
+  manages: boolean; // the user may be allowed the history, the warnings and the list of shares
+  barred: boolean; // the user may read all but the shared directories, whose names are secret
+  typed: boolean; // the member does not tell rights, so the user types the roots
+}
+
+/** How an API tells of users and roles; page/access/v2.js describes the functions. */
+interface Access {
+  caller(name?: string): Promise<{ enabled: boolean; user: string; roles: Role[] }>;
+  guest(): Promise<Role | undefined>;
+  roles(): Promise<(() => Promise<Role>)[]>;
+  users(signal: AbortSignal): Promise<User[]>;
+  rootFor(grant: Grant): Root | null;
+  mayWrite?(key: string): Promise<boolean>; // v2 only
+}
+
 /** What the views ask of an API. Both APIs are checked against it in app.js. */
 interface Api {
   version: string;
   word: string;
   newKeyHelp: string;
-  session: { user: string; roots: string[] };
+  session: Session;
   codes: typeof import('./page/api.js').codes;
   names: Names;
-  Tree: new (roots: string[], changed: () => void) => Tree;
+  Tree: new (roots: Root[], changed: () => void) => Tree;
   signIn(name: string, password: string): Promise<() => void>;
   look(key: string): Promise<{ dir?: boolean; size?: number; at?: string }>;
   read(key: string): Promise<Decoded>;
@@ -89,7 +129,6 @@ interface Api {
   contents(dir: string, options: { from: string; limit: number; hidden?: boolean; known: Brief[] }): Promise<Contents>;
   count(dir: string): Promise<Counted>;
   watch(options: { tree: Tree; signal: AbortSignal; begun(): void }): AsyncGenerator<Told>;
-  mayWrite(key: string): Promise<boolean>;
   write(key: string, value: string | Uint8Array, conditions: Conditions, ttl?: number | string): Promise<KeyNode>;
   setTTL(node: Decoded, ttl: string): Promise<KeyNode>;
   rename(node: Decoded, to: string): Promise<void>;
@@ -97,6 +136,7 @@ interface Api {
   removeAll(dir: string, counted: Counted): Promise<{ keys: number; index: number } | null>;
   shares(): Promise<string[]>;
   request(url: string, options?: RequestInit): Promise<Response>; // for Pando's own routes
+  loadAccess(): Promise<Access>;
   loadBulk(): Promise<Bulk>;
   loadUndo(): Promise<Undo>;
   makeDir?(key: string, ttl?: number | string): Promise<KeyNode>; // v2 only

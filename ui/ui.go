@@ -25,7 +25,7 @@ import (
 	"sync"
 )
 
-//go:embed page/*.html page/*.js page/*.css page/*.svg page/audit/*.js page/undo/*.js page/v3/*.js
+//go:embed page/*.html page/*.js page/*.css page/*.svg page/access/*.js page/audit/*.js page/undo/*.js page/v3/*.js
 //go:embed page/vendor/*.js page/vendor/smol-toml/*.js page/vendor/*.LICENSE
 var files embed.FS
 
@@ -45,10 +45,11 @@ type file struct {
 	compressed       func() []byte // made when a browser first asks
 }
 
-// handler serves the files, the manual and what cluster says. It does not change.
+// handler serves the files, the manual and what cluster says.
 type handler struct {
 	files   map[string]*file // by their paths below Route
-	pages   map[V3]*file     // index.html
+	index   []byte           // index.html, without its marks
+	pages   sync.Map         // of *file: index.html by its marks
 	policy  []string
 	options Options
 	cluster http.Handler
@@ -58,6 +59,10 @@ type handler struct {
 type Options struct {
 	ReadOnly bool      // no changes
 	V3       func() V3 // asked each time the page is opened
+	// Guards is asked each time too, and may be nil. It returns nothing while there are no passwords,
+	// and the page then does not ask who its user is. Its words are "v2" and "v3" for an API with
+	// passwords, "shares" if a directory is shared, and "ca" if the cluster has its own CA.
+	Guards func() []string
 }
 
 // V3 says what the page shows of the v3 API, which the same port serves in JSON.
@@ -78,7 +83,7 @@ func Handler(o Options, cluster http.Handler) http.Handler {
 
 // load prepares the files that are built in.
 func load(o Options, cluster http.Handler) *handler {
-	h := &handler{files: map[string]*file{}, pages: map[V3]*file{}, options: o, cluster: cluster}
+	h := &handler{files: map[string]*file{}, options: o, cluster: cluster}
 	err := fs.WalkDir(files, "page", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
@@ -107,9 +112,25 @@ func (h *handler) add(name string, text []byte) {
 	if h.options.ReadOnly {
 		text = bytes.Replace(text, []byte(`name="pando-ui" content="on"`), []byte(`name="pando-ui" content="readonly"`), 1)
 	}
-	for _, v3 := range []V3{V3Off, V3Unused, V3Used, V3Only} {
-		h.pages[v3] = newFile(name, bytes.Replace(text, []byte(`name="pando-v3" content="off"`), []byte(`name="pando-v3" content="`+v3+`"`), 1))
+	h.index = text
+}
+
+// page returns index.html with the marks that hold now. There are only a few combinations.
+func (h *handler) page() *file {
+	marks := struct{ v3, guards string }{v3: string(h.options.V3())}
+	if h.options.Guards != nil {
+		marks.guards = strings.Join(h.options.Guards(), " ")
 	}
+	page, found := h.pages.Load(marks)
+	if !found {
+		text := strings.NewReplacer(
+			`name="pando-v3" content="off"`, `name="pando-v3" content="`+marks.v3+`"`,
+			`name="pando-guards" content=""`, `name="pando-guards" content="`+marks.guards+`"`,
+		).Replace(string(h.index))
+		page = newFile("index.html", []byte(text))
+		h.pages.Store(marks, page)
+	}
+	return page.(*file)
 }
 
 // withoutJSDoc drops the comments that only the type check reads. Their line breaks stay, so that a
@@ -172,7 +193,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f := h.files[name]
 	if name == "" {
-		f = h.pages[h.options.V3()]
+		f = h.page()
 	}
 	if f == nil {
 		http.NotFound(w, r)

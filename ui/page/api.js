@@ -1,16 +1,51 @@
 // What the page asks of the v2 API: the same routes that every other client uses. v3/api.js has functions of the same names.
-import { base, inside } from './names.js';
+import { base, inside, top } from './names.js';
 
 export const version = 'v2';
 export const word = 'index'; // what a change is counted by
 export const newKeyHelp = 'In seconds. Directories above it are made where they are missing.';
 
-// session is who has signed in, and the directories that they may read; none: all.
-/** @type {Api['session']} */
-export const session = { user: '', roots: [] };
+// setting returns what the server has written into index.html.
+/** @param {string} name */
+export const setting = (name) => document.querySelector(`meta[name=${name}]`)?.getAttribute('content');
+
+// guards is empty if there were no passwords when the page was loaded. Options in ../ui.go lists its words.
+/** @type {string[]} */
+export const guards = setting('pando-guards')?.match(/\w+/g) ?? [];
+
+/** @type {Grant} */
+export const everything = { key: '', prefix: true };
+
+// openSession is the session of a server without passwords. access/session.js makes the others.
+/** @type {(top: string) => Session} */
+export const openSession = (top) => ({
+  known: !guards.length, login: { name: '' }, user: '', grants: [everything], roots: [{ key: top, kind: 'dir' }],
+  note: '', manages: true, restricted: false, barred: false, typed: false,
+});
+
+export const session = openSession(top);
+
+/** @type {(grants: Grant[], name: string) => boolean} */
+export const permits = (grants, name) => grants.some(({ key, prefix, end }) => {
+  if (end) return key <= name && (name < end || end === '\0');
+  return prefix ? name.startsWith(key) : name === key;
+});
+
+// rootOf returns the root that a key is, or lies below.
+/** @type {(tree: {names: Names, roots: Root[]}, key: string) => Root | undefined} */
+export const rootOf = ({ names: { isBelow }, roots }, key) => (
+  roots.find((root) => root.key === key || (root.kind !== 'key' && isBelow(key, root.key))));
+
+// readsBelow reports whether a recursive read of a directory is likely to be allowed.
+/** @param {string} dir */
+const readsBelow = (dir) => !session.barred && permits(session.grants.filter((g) => g.prefix), inside(dir));
+
+// holder returns the name in the browser's certificate, or ''.
+export const holder = async () => (
+  location.protocol === 'https:' ? (await request('/ui/holder.txt', {}, '')).text() : '');
 
 // codes are those of the keys API that the page tells apart.
-export const codes = { notFound: 100, compareFailed: 101, exists: 105, historyCleared: 401 };
+export const codes = { notFound: 100, compareFailed: 101, notADirectory: 104, exists: 105, historyCleared: 401 };
 
 // ApiError is a refusal. code is that of the keys API, 0 where there is none.
 export class ApiError extends Error {
@@ -135,17 +170,28 @@ export async function list(dir, { after, limit, hidden }) {
   return { dir: !!node.dir, nodes: node.nodes || [], next: node.next || '', index };
 }
 
+// indexOf reads a key, and returns the index of the store.
+/** @param {string} key */
+export const indexOf = async (key) => (
+  Number((await request(keyURL(key, { values: false, limit: 1 }))).headers.get('X-Etcd-Index')));
+
 // suggest returns how the text of a path may go on.
 /** @type {Api['suggest']} */
 export async function suggest(text) {
-  const { nodes } = await list(text.slice(0, text.lastIndexOf('/')) || '/', { after: base(text), limit: 20 });
+  const dir = text.slice(0, text.lastIndexOf('/') + 1);
+  if (!permits(session.grants, dir)) return [];
+  const { nodes } = await list(dir, { after: base(text), limit: 20 });
   return nodes.map((n) => (n.dir ? n.key + '/' : n.key));
 }
 
 export const excerptLength = 160; // of a value in a list
 
 /** @param {string} dir @param {Query} query */
-const readDir = async (dir, query) => (await (await request(keyURL(inside(dir), query))).json()).node;
+async function readDir(dir, query) {
+  const onlyByName = permits(session.grants, dir) && !permits(session.grants, inside(dir));
+  const path = onlyByName ? dir : inside(dir);
+  return (await (await request(keyURL(path, query))).json()).node;
+}
 
 // find yields the keys below a directory whose names, paths or values contain a text, up to a number.
 /** @type {Api['find']} */
@@ -164,7 +210,7 @@ export async function contents(dir, { from, limit, hidden }) {
   /** @type {Partial<Contents>} */
   const { nodes = [], next = '' } = await readDir(dir, { ...query, limit, after: from || undefined });
   const deeper = nodes.reduce((sum, node) => sum + (node.count ?? 0), 0);
-  if (from || next || !deeper || deeper > limit) return { nodes, next };
+  if (from || next || !deeper || deeper > limit || !readsBelow(dir)) return { nodes, next };
   /** @type {Partial<Contents>} */
   const { nodes: all = [] } = await readDir(dir, { ...query, recursive: true, find: '/', limit: 4 * limit }).catch(() => ({}));
   const flat = all.filter((node) => !node.count || node.expiration);
@@ -173,13 +219,13 @@ export async function contents(dir, { from, limit, hidden }) {
 
 // withHidden asks with hidden keys, and without them if the user is not root.
 /** @template T @param {(hidden: boolean) => Promise<T>} ask */
-export async function withHidden(ask) {
+export async function withHidden(ask, { restricted } = session) {
   try {
-    return { answer: await ask(true), lacksHidden: false };
+    if (!restricted) return { answer: await ask(true), lacksHidden: false };
   } catch (error) {
     if (!error.denied) throw error;
-    return { answer: await ask(false), lacksHidden: true };
   }
+  return { answer: await ask(false), lacksHidden: true };
 }
 
 /** @param {string} dir @param {boolean} hidden */
@@ -269,19 +315,6 @@ export function makeDir(key, ttl) {
   return put(key, { dir: true, prevExist: false }, ttl ? { ttl } : {});
 }
 
-// mayWrite reports whether the user may change a key. Nobody says so but the check before a write, so
-// it asks for one that cannot be: no key has that index.
-/** @type {Api['mayWrite']} */
-export async function mayWrite(key) {
-  if (!await hasPasswords()) return true;
-  try {
-    await put(key, { prevExist: true, prevIndex: '18446744073709551615' }, { value: '' });
-  } catch (error) {
-    return !error.denied;
-  }
-  return true;
-}
-
 // remove returns the index of the removal.
 /** @type {Api['remove']} */
 export async function remove(node) {
@@ -300,10 +333,11 @@ export async function removeAll(dir, counted) {
 // watch yields each change since a tree was read, and calls begun() when the server has taken the request. roots narrows it down
 // for people who may not read everything.
 /** @type {Api['watch']} */
-export async function* watch({ tree: { index, roots }, signal, begun }) {
+export async function* watch({ tree: { index, roots, whole }, signal, begun }) {
   const query = { wait: true, recursive: true, stream: true, heartbeat: 20, encoding: 'base64' };
   const waitIndex = index ? index + 1 : undefined;
-  const only = roots.map((root) => '&only=' + encodeURIComponent(root + '/')).join('');
+  const paths = whole ? [] : roots.map(({ key, kind }) => (kind === 'key' ? key : inside(key)));
+  const only = paths.map((path) => '&only=' + encodeURIComponent(path)).join('');
   const response = await request(keyURL('/', { ...query, waitIndex }) + only, { signal });
   begun();
   yield* lines(response);
@@ -336,6 +370,7 @@ const maxRemembered = 4 << 20; // characters of values
 // returns none if their values are too long. reach limits it to the server's last so many changes.
 /** @type {Required<Api>['remembered']} */
 export async function remembered(key, dir, signal, reach) {
+  if (dir && !readsBelow(key)) return [];
   const query = { wait: true, stream: true, waitTimeout: 0, encoding: 'base64', recursive: dir };
   /** @param {number | string} waitIndex */
   const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }), { signal });

@@ -1,18 +1,17 @@
 import { html, render, useEffect, useLayoutEffect, useRef, useState } from 'preact';
 import * as requests from './api.js';
-import { Keys } from './keys.js';
+import { Keys, identified } from './keys.js';
 import * as names from './names.js';
 import { Tree } from './tree.js';
 
-/** @param {string} name */
-const setting = (name) => document.querySelector(`meta[name=${name}]`)?.getAttribute('content');
-const canWrite = setting('pando-ui') === 'on';
-const v3Keys = setting('pando-v3'); // "only", "used", "unused" or "off"
+const canWrite = requests.setting('pando-ui') === 'on';
+const v3Keys = requests.setting('pando-v3'); // "only", "used", "unused" or "off"
 
 // What the page shows are the keys of one API. Nothing of v3's is loaded before somebody wants to see them.
 /** @type {Api} */
 const v2 = {
   ...requests, names, Tree, loadBulk: () => import('./bulk.js'), loadUndo: () => import('./undo/v2.js'),
+  loadAccess: () => import('./access/v2.js'),
 };
 const loadV3 = () => import('./v3/index.js');
 
@@ -53,7 +52,8 @@ function App() {
   if (!api) return html`<p class="note" role="status">${wrong || 'Loading…'}</p>`;
   const at = hash === '#cluster' ? { cluster: true } : api.names.place(hash);
   const shownV3 = v3 && v3Keys !== 'only' ? 'used' : v3Keys;
-  const other = shownV3 !== 'used' ? undefined : api === v2 ? loadV3 : async () => v2;
+  const loadOther = async () => identified(api === v2 ? await loadV3() : v2);
+  const other = shownV3 === 'used' ? loadOther : undefined;
   return html`<${Keys} key=${api.word} api=${api} at=${at} cluster=${cluster} looked=${setCluster}
     canWrite=${canWrite} other=${other} v3=${shownV3} begun=${begun} />`;
 }

@@ -19,7 +19,8 @@ export function ClusterView({ cluster, api, shares }) {
       ${now ? html`<${Members} now=${now} lost=${lost} />` : html`<p>Asking the members…</p>`}
       ${!lost && now?.notes?.map(({ text, help, page }) => html`
         <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`}>What to do</a></p>`)}
-      ${now && html`<${Later} load=${loadRecent} api=${api} user=${api.session.user} passwords=${now.passwords} />`}
+      ${now && api.session.known && html`
+        <${Later} load=${loadRecent} api=${api} user=${api.session.user} passwords=${now.passwords} />`}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} user=${api.session.user} />
       ${now && looks.length > 0 && html`
         <${Later} load=${loadUsage} now=${now} looks=${looks} names=${api.names} shares=${shares} />`}

@@ -5,7 +5,7 @@ import { editingOf } from './editing.js';
 import { Events } from './events.js';
 import { KeyView } from './keyview.js';
 import { Folded } from './later.js';
-import { Listing } from './listing.js';
+import { Listing, Roots } from './listing.js';
 import { listen } from './live.js';
 import { Matches } from './search.js';
 import { Shared } from './shares.js';
@@ -22,9 +22,10 @@ const kindOf = ({ name, dir, missing }) => name && (dir ? 'dir' : missing ? 'mis
 
 const loadChanges = async () => (await import('./audit/changes.js')).Changes;
 
-// Detail finds out what a key is, and shows it. known is what the tree knows of it.
-/** @param {DetailProps & {known?: Entry, shares: string[]}} props */
-export function Detail({ name, known, shares, ...rest }) {
+// Detail finds out what a key is, and shows it. known is what the tree knows of it. roots are set
+// for a directory that only leads to the keys that the user may read.
+/** @param {DetailProps & {known?: Entry, roots?: Entry[], shares: string[]}} props */
+export function Detail({ name, known, roots, shares, ...rest }) {
   const { api, other, hidden } = rest;
   const [saves, saved] = useReducer((n) => n + 1, 0);
   const [found, setFound] = useState(/** @type {Found | null} */ (null));
@@ -43,7 +44,7 @@ export function Detail({ name, known, shares, ...rest }) {
       show(missing && editingOf(api, name).dirty ? { size: 0 } : { missing, wrong: error.message });
       if (error.denied && !ended) rest.denied(error);
     });
-    if (known?.dir) show({ dir: true });
+    if (known?.dir || roots) show({ dir: true });
     else ask();
     // A key that is missing may come to be, and one that was removed may come back as a directory.
     const stop = listen(({ node }) => {
@@ -58,10 +59,11 @@ export function Detail({ name, known, shares, ...rest }) {
   const now = found?.name === name ? found : {};
   return html`
     <section class="detail" aria-label="Key">
-      <h2>${name === api.names.top ? 'All keys' : html`<${Crumbs} names=${api.names} name=${name} />`}</h2>
+      <h2>${name === api.names.top ? (roots ? 'Your keys' : 'All keys') : html`<${Crumbs} names=${api.names} name=${name} />`}</h2>
       <${Shared} api=${api} name=${name} shares=${shares} />
-      ${now.dir && html`<${DirView} key=${name} name=${name} ...${rest} />`}
-      ${now.dir && html`<${Listing} key=${'in ' + name} api=${api} name=${name} hidden=${hidden} />`}
+      ${roots && html`<${Roots} api=${api} name=${name} nodes=${roots} />`}
+      ${now.dir && !roots && html`<${DirView} key=${name} name=${name} ...${rest} />`}
+      ${now.dir && !roots && html`<${Listing} key=${'in ' + name} api=${api} name=${name} hidden=${hidden} />`}
       ${now.size !== undefined && html`<${KeyView} key=${name} name=${name} size=${now.size} saved=${saved} ...${rest} />`}
       ${now.missing && html`
         <p role="status">There is no such key${other && ` in ${api.version}`}. It shows here as soon as there is one.</p>`}

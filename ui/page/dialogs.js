@@ -58,7 +58,7 @@ export function Dialog({ title, close, submit, action, cancel = 'Cancel', writes
 
 /**
  * @param {{api: Api, why: string, now: Overview | null, close(): void,
- *   done(user: string, password: string, roots: string[]): unknown}} props
+ *   done(login: Login, password: string): unknown}} props
  */
 export function SignIn({ api, why, now, done, close }) {
   if (!why && now?.passwords === false) {
@@ -69,22 +69,25 @@ export function SignIn({ api, why, now, done, close }) {
       <//>`;
   }
   /** @param {Fields} fields */
-  const submit = ({ user, password, paths }) => done(user, password, api.names.directories(paths));
+  const submit = ({ user, password, paths }) => done({ name: user, paths }, password);
   return html`
     <${Dialog} title="Sign in" action="Sign in" close=${close} submit=${submit}>
       ${why && html`<p>${why}</p>`}
       <label>Name <input name="user" autocomplete="username" autofocus /></label>
       <label>Password <input name="password" type="password" autocomplete="current-password" /></label>
-      <label>Only these directories <input name="paths" placeholder="/app/" aria-describedby="paths" /></label>
-      <p id="paths" class="dim">Leave it empty if you may read everything.
-        ${location.protocol === 'https:' && ' If your certificate names you, leave name and password empty.'}</p>
+      ${api.session.typed && html`
+        <label>Only these directories <input name="paths" placeholder="/app/" aria-describedby="paths" /></label>
+        <p id="paths" class="dim">This member is too old to tell your rights.
+          ${' '}Leave the field empty if you may read everything.</p>`}
+      ${location.protocol === 'https:' && html`
+        <p class="dim">If your certificate names you, leave name and password empty.</p>`}
     <//>`;
 }
 
 // NewKey makes a key, or a directory, below the one that is shown. missing is a key to propose.
 /** @param {{api: Api, dir: boolean, within: string, missing?: string, close(): void, done(key: string): void}} props */
 export function NewKey({ api, dir, within, missing, close, done }) {
-  const start = api.names.title(api.names.inside(within));
+  const start = api.names.title(api.names.inside(within)).replace(/\*$/, '');
   const proposed = missing && api.names.title(missing);
   /** @param {Fields} fields */
   async function make({ name, value, ttl }) {

@@ -25,10 +25,10 @@ export function Editor({ edit, writable }) {
   const asked = useRef(false);
   // Rights are looked up when somebody begins to edit, not for each key that is read.
   async function begin() {
-    if (!writable || asked.current) return;
+    if (!writable || asked.current || !edit.api.session.restricted) return;
     asked.current = true;
-    const allowed = await edit.api.mayWrite(edit.name).catch(() => true);
-    if (!allowed) edit.set({ allowed, note: 'You may read this key, but not change it.' });
+    const allowed = await edit.api.loadAccess().then((access) => access.mayWrite?.(edit.name)).catch(() => true);
+    if (allowed === false) edit.set({ allowed, note: 'You may read this key, but not change it.' });
   }
   /** @param {KeyboardEvent} event */
   function pressed(event) {

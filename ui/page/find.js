@@ -1,12 +1,18 @@
 import { html, useLayoutEffect, useRef, useState } from 'preact';
-import { codes } from './api.js';
+import { codes, permits } from './api.js';
+
+/** @param {Names} names @param {Root} root */
+const pathOf = (names, { key, kind }) => names.title(kind === 'dir' ? names.inside(key) : key);
 
 // addressOf returns the address of the key that a text names, or else that of a search. A missing key
 // that begins with a slash has its own page, which searches too.
 /** @param {Api} api @param {string} text */
-async function addressOf({ names, look }, text) {
+async function addressOf({ names, look, session }, text) {
   const key = names.fromText(text);
-  const opens = names.isPath(text) && await look(key).catch((error) => error.code === codes.notFound && text.startsWith('/'));
+  const root = session.roots.find((one) => [text, text + '/'].includes(pathOf(names, one)));
+  if (root) return names.link(root.key);
+  const opens = names.isPath(text) && permits(session.grants, key)
+    && await look(key).catch((error) => error.code === codes.notFound && text.startsWith('/'));
   return opens ? names.link(key) : names.searchLink(text);
 }
 
@@ -23,7 +29,8 @@ export function Find({ api, search }) {
     const text = latest.current = event.target.value;
     if (!api.names.isPath(text)) return setFound([]);
     try {
-      const titles = await api.suggest(text);
+      const roots = api.session.roots.map((root) => pathOf(api.names, root)).filter((path) => path !== text);
+      const titles = [...roots, ...await api.suggest(text)];
       if (text === latest.current) setFound(titles.filter((title) => title.startsWith(text)));
     } catch { /* no suggestions then */ }
   }

@@ -1,4 +1,5 @@
 import { html, useEffect, useState } from 'preact';
+import { holder } from './api.js';
 import { Find } from './find.js';
 import { problems } from './problems.js';
 
@@ -8,23 +9,22 @@ const states = { live: 'live', lost: 'not live, trying again' };
 // useHolder returns the name in the browser's certificate, or ''.
 export function useHolder() {
   const [name, setName] = useState('');
-  useEffect(() => {
-    if (location.protocol === 'https:') fetch('holder.txt').then((r) => (r.ok ? r.text() : '')).then(setName, () => {});
-  }, []);
+  useEffect(() => { holder().then(setName, () => {}); }, []);
   return name;
 }
 
 // Header is the line above everything.
 /** @param {{api: Api, at: Place, cluster: Cluster, live: string, canWrite: boolean, signIn(): void}} props */
 export function Header({ api, at, cluster, live, canWrite, signIn }) {
-  const holder = useHolder();
-  const user = api.session.user || holder;
+  const certified = useHolder();
+  const user = api.session.user || certified;
   return html`
     <header>
       <a class="name" href=${api.names.home}><img src="icon.svg" alt="" width="24" height="24" /> Pando</a>
       <nav aria-label="Views">
-        <a href=${api.names.home} aria-current=${!at.cluster}>Keys</a>
+        <a href=${api.names.home} aria-current=${!at.cluster && !at.access}>Keys</a>
         <a href="#cluster" aria-current=${!!at.cluster}>Cluster</a>
+        <a href=${api.names.access} aria-current=${!!at.access}>Access</a>
         <a href="manual/">Manual</a>
       </nav>
       <${Find} api=${api} search=${at.search} />

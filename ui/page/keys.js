@@ -1,75 +1,137 @@
-import { html, useEffect, useLayoutEffect, useReducer, useState } from 'preact';
+import { html, useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact';
+import { permits, rootOf } from './api.js';
 import { TreeView } from './treeview.js';
 import { View, show } from './view.js';
 
-/** @typedef {{sign?: string, dir?: boolean, within?: string, missing?: string}} Asking the open dialog */
+/** @typedef {{sign?: string, onArrival?: boolean, dir?: boolean, within?: string, missing?: string}} Asking the open dialog */
+
+const loadAccessView = async () => (await import('./access/view.js')).AccessView;
+const whoAreYou = 'This server wants to know who you are.';
+
+/** @param {Api} api */
+const sessionOf = async (api, login = api.session.login) => (await import('./access/session.js')).sessionOf(api, login);
+
+// identified returns an API once it is known who uses it.
+/** @param {Api} api */
+export async function identified(api) {
+  if (!api.session.known) Object.assign(api.session, await sessionOf(api));
+  return api;
+}
+
+// needsName reports whether a visitor who has not signed in would be refused at a place.
+/** @param {Session} session @param {Tree} tree @param {Place} at */
+function needsName({ user, grants }, tree, { key = tree.names.top }) {
+  if (user) return false;
+  return !grants.length || !(rootOf(tree, key) || permits(grants, key) || tree.rootsBelow(key));
+}
+
+// useTree returns the tree of the user's keys, and replaces it when the user or the rights change.
+// failed takes the error of a read, and enter signs a user in.
+/**
+ * @param {Pick<KeysProps, 'api' | 'at' | 'begun'>} props
+ * @param {(note: string) => void} setNote @param {(asking: Asking | null) => void} setAsking
+ */
+function useTree({ api, at, begun }, setNote, setAsking) {
+  const { session } = api;
+  const [, changed] = useReducer((n) => n + 1, 0);
+  // Without passwords, the first keys are on their way while the page is rendered.
+  const [tree, setTree] = useState(() => new api.Tree(session.known ? session.roots : [], changed).ask(at.key));
+  const renewal = useRef(/** @type {Promise<unknown> | null} */ (null)); // the recheck under way
+
+  /** @param {Session} next */
+  async function begin(next, fresh = new api.Tree(next.roots, changed)) {
+    await fresh.begin(at.key);
+    Object.assign(session, next);
+    const stranger = next.barred || needsName(next, fresh, at);
+    if (stranger && !at.access) setAsking({ sign: whoAreYou, onArrival: true });
+    if (next.roots.length) begun(fresh.whole && !fresh.rows().length);
+    setTree(fresh);
+    setNote('');
+  }
+
+  // recheck follows a refusal. New rights get a new tree. With the same rights, only a sign-in helps.
+  /** @param {Failure} refusal */
+  async function recheck(refusal) {
+    if (refusal.stranger && session.user) throw refusal;
+    const next = await sessionOf(api);
+    const differs = [tree, session].some(({ roots }) => JSON.stringify(roots) !== JSON.stringify(next.roots));
+    if (differs) return begin(next);
+    Object.assign(session, next);
+    setAsking({ sign: next.user ? `${next.user} may not read that.` : whoAreYou });
+  }
+
+  /** @param {Failure} error */
+  function failed(error) {
+    if (!error.denied) return setNote(error.message);
+    renewal.current ??= recheck(error).catch(({ denied, message }) => {
+      const why = session.user ? 'The server does not know you any more.' : whoAreYou;
+      setAsking({ sign: denied ? why : message });
+    }).finally(() => { renewal.current = null; });
+  }
+
+  useLayoutEffect(() => { // which does not wait for the browser to draw the page without keys
+    let timer = 0;
+    async function first() {
+      try {
+        await identified(api);
+        await begin(session, tree.roots === session.roots ? tree : undefined);
+      } catch (error) {
+        failed(error);
+        if (!error.denied) timer = setTimeout(first, 2000); // the server is starting, or away
+      }
+      show();
+    }
+    first();
+    return () => clearTimeout(timer);
+  }, []);
+
+  /** @param {Login} login @param {string} password */
+  async function enter(login, password) {
+    await renewal.current;
+    let undo, next;
+    try {
+      undo = await api.signIn(login.name, password);
+      next = await sessionOf(api, login);
+      session.typed = next.typed;
+      await begin(next);
+    } catch (error) {
+      undo?.();
+      changed();
+      if (!error.denied || (next && !next.typed)) throw error;
+      throw new Error(next ? 'Wrong name or password, or you have to name other directories.' : 'Wrong name or password.');
+    }
+    setAsking(null);
+  }
+  return { tree, failed, enter };
+}
 
 // Keys is the page for the keys of one API: their tree, what is at the place that the address says, and the dialogs. It calls
 // begun(empty) when the first keys are there.
 /** @param {KeysProps} props */
 export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
-  const [, changed] = useReducer((n) => n + 1, 0);
-  // The first keys are on their way while the page is rendered.
-  const [tree, setTree] = useState(() => new api.Tree(api.session.roots, changed).ask(at.key));
   const [live, setLive] = useState('');
   const [asking, setAsking] = useState(/** @type {Asking | null} */ (null));
   const [note, setNote] = useState('');
   const [removal, setRemoval] = useState(/** @type {Removal | null} */ (null));
   const [shares, setShares] = useState(/** @type {string[]} */ ([]));
-  const { names, session: { user } } = api;
+  const { tree, failed, enter } = useTree({ api, at, begun }, setNote, setAsking);
+  const { names, session, session: { user } } = api;
   /** @param {string} key */
   const go = (key) => { location.hash = names.link(key); };
 
-  /** @param {Failure} error */
-  const failed = (error) => {
-    if (!error.denied) return setNote(error.message);
-    const known = error.stranger ? 'The server does not know you any more.' : `${user} may not read that.`;
-    setAsking({ sign: user ? known : 'This server wants to know who you are.' });
-  };
-  const reveal = () => at.key && at.key !== names.top && tree.reveal(at.key).catch((e) => e.code === api.codes.notFound || failed(e));
-
-  // begin shows a tree, and follows what changes in it.
-  /** @param {Tree} next */
-  async function begin(next) {
-    await next.begin(at.key).finally(show);
-    begun(!next.rows().length);
-    setTree(next);
-    setNote('');
-  }
-  useLayoutEffect(() => { // which does not wait for the browser to draw the page without keys
-    let timer = 0;
-    const first = () => begin(tree).catch((error) => {
-      failed(error);
-      if (!error.denied) timer = setTimeout(first, 2000); // the server is starting, or away
-    });
-    first();
-    return () => clearTimeout(timer);
-  }, []);
   useEffect(() => setNote(''), [at.key]);
   useEffect(() => {
-    if (tree.begun) reveal();
+    if (!tree.begun || !at.key || at.key === names.top) return;
+    tree.reveal(at.key).catch((error) => { if (error.code !== api.codes.notFound) failed(error); });
   }, [tree, tree.begun, at.key]);
-  const atStart = !at.cluster && !at.search && !at.key;
+  const view = (at.cluster && 'Cluster') || (at.access && 'Access');
+  const atStart = !view && !at.search && !at.key;
   const shown = atStart && tree.begun ? names.top : at.key;
-  const title = at.cluster ? 'Cluster' : at.search || at.key && names.title(at.key);
+  const title = view || at.search || (at.key && names.title(at.key));
   useEffect(() => { document.title = title ? `${title} – Pando` : 'Pando'; }, [title]);
-
-  /** @param {string} name @param {string} password @param {string[]} roots */
-  async function enter(name, password, roots) {
-    let undo;
-    try {
-      undo = await api.signIn(name, password);
-      await begin(new api.Tree(roots, changed));
-    } catch (error) {
-      undo?.();
-      if (!error.denied) throw error;
-      const who = name ? `Wrong name or password, or ${name}` : 'Without a name you';
-      throw new Error(roots.length ? `${who} may not read ${roots.map(names.title).join(', ')}.`
-        : `${who} may not read everything. Then say below which directories.`);
-    }
-    Object.assign(api.session, { user: name, roots });
-    setAsking(null);
-  }
+  // No key is read before the rights are known, or while a stranger is asked to sign in.
+  const mayRead = tree.whole || (tree.begun && !asking?.onArrival);
+  const follows = tree.begun && tree.roots.length > 0 && !session.barred;
 
   /** @type {DetailProps['make']} */
   const make = (dir, within, missing) => setAsking({ dir, within, missing });
@@ -88,29 +150,34 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
   const open = (key, more = false) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed);
   const isDir = shown && (tree.dirs.has(shown) || tree.find(shown)?.dir);
   return html`
-    ${tree.begun && html`
+    ${follows && html`
       <${View} of="Follow" api=${api} tree=${tree} lost=${cluster.lost} state=${setLive} denied=${failed} />`}
     <${View} of="Look" closely=${!!at.cluster || asking?.sign === ''} cluster=${cluster} looked=${looked} />
-    <${View} of="ListShares" key=${'shares of ' + user} api=${api} now=${cluster.now} found=${setShares} />
-    <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${live} canWrite=${canWrite}
+    ${session.known && html`
+      <${View} of="ListShares" key=${'shares of ' + user} api=${api} now=${cluster.now} found=${setShares} />`}
+    <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${follows && live} canWrite=${canWrite}
       at=${at} signIn=${() => setAsking({ sign: '' })} />
     ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
     ${removal && html`<${View} of="Removed" key=${removal.index} api=${api} ...${removal} close=${() => setRemoval(null)} />`}
     ${asking?.sign !== undefined && html`
       <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${close} done=${enter} />`}
     ${asking?.within !== undefined && html`<${View} of="NewKey" api=${api} ...${asking} close=${close} done=${created} />`}
-    <main class=${at.cluster ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
+    <main class=${view ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
       <nav aria-label="Tree">
         ${v3 === 'used' && html`<${Choice} home=${names.home} />`}
         <${Tools} api=${api} tree=${tree} at=${at} canWrite=${canWrite} make=${make} failed=${failed} />
+        ${session.note && html`<p class="note" role="status">${session.note}</p>`}
         <${TreeView} tree=${tree} shares=${shares} selected=${at.key} select=${go} open=${open} />
         ${v3 === 'unused' && html`<a class="foot" href="#v3">Keys of the v3 API</a>`}
       </nav>
       ${at.cluster && html`<${View} of="ClusterView" cluster=${cluster} api=${api} shares=${shares} />`}
-      ${at.search && html`<${View} of="Search" api=${api} other=${other} text=${at.search} values=${at.values} hidden=${tree.hidden} />`}
-      ${shown && html`<${View} of="Detail" key=${user} api=${api} name=${shown} shares=${shares}
+      ${at.access && session.known && html`
+        <${View} of="Later" key=${'access of ' + user} load=${loadAccessView} api=${api} both=${v3 === 'used' || v3 === 'unused'} />`}
+      ${at.search && mayRead && html`
+        <${View} of="Search" api=${api} other=${other} text=${at.search} values=${at.values} hidden=${tree.hidden} />`}
+      ${shown && mayRead && html`<${View} of="Detail" key=${user} api=${api} name=${shown} shares=${shares}
         known=${shown === names.top ? { dir: true } : tree.find(shown)} canWrite=${canWrite} denied=${failed} make=${make}
-        mark=${tree.mark.bind(tree)} gone=${gone} other=${other} hidden=${tree.hidden} />`}
+        mark=${tree.mark.bind(tree)} gone=${gone} other=${other} hidden=${tree.hidden} roots=${tree.rootsBelow(shown)} />`}
     </main>`;
 }
 
@@ -135,7 +202,7 @@ function Tools({ api, tree, at, canWrite, make, failed }) {
     <div class="tools">
       ${canWrite && html`<button onClick=${() => make(false, above)}>New key</button>`}
       ${canWrite && api.makeDir && html`<button onClick=${() => make(true, above)}>New directory</button>`}
-      ${tree.hidden !== undefined && html`
+      ${tree.hidden !== undefined && !api.session.restricted && html`
         <label title="Names that begin with _"><input type="checkbox" checked=${tree.hidden} onChange=${showHidden} /> hidden</label>`}
     </div>`;
 }
@@ -143,6 +210,6 @@ function Tools({ api, tree, at, canWrite, make, failed }) {
 // nearest is the directory that a new key most likely belongs in.
 /** @param {Tree} tree @param {string} [key] */
 function nearest(tree, key) {
-  if (!key) return tree.roots[0] || tree.names.top;
+  if (!key) return tree.roots.find(({ kind }) => kind === 'dir')?.key ?? tree.names.top;
   return tree.find(key)?.dir ? key : tree.names.parent(key);
 }

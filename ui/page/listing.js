@@ -11,13 +11,6 @@ const pageSize = 50;
 
 /** @typedef {Contents & {from?: string, error?: Failure}} Page from is where it begins */
 
-// rootsIn returns the user's directories below one that the user may not read, and otherwise none.
-/** @param {Api} api @param {string} dir */
-function rootsIn({ names: { isBelow }, session: { roots } }, dir) {
-  if (roots.some((root) => root === dir || isBelow(dir, root))) return [];
-  return roots.filter((root) => isBelow(root, dir)).map((key) => ({ key, dir: true }));
-}
-
 // concerns reports whether an event may change a page. A new value of a key elsewhere does not.
 /** @param {Api} api @param {string} dir @param {Contents | null} page @param {Change} event */
 function concerns({ names, version }, dir, page, event) {
@@ -39,14 +32,14 @@ function followPage(api, dir, { from, hidden }, show) {
   let page = { nodes: [], next: '' };
   let [reading, ended] = [false, false];
   let [due, notBefore] = [0, 0];
-  const roots = rootsIn(api, dir);
   async function read() {
     const begun = performance.now();
     if (reading || document.hidden || begun < Math.max(due, notBefore)) return;
     [reading, due] = [true, Infinity];
-    page = roots.length ? { nodes: roots, next: '' }
-      : await api.contents(dir, { from, hidden, limit: pageSize, known: page.nodes }).catch((error) => (
-        isLasting(error) ? { nodes: [], next: '', error } : { ...page, error }));
+    page = await api.contents(dir, { from, hidden, limit: pageSize, known: page.nodes }).catch((error) => {
+      if (error.code === codes.notFound && api.session.roots.some(({ key }) => key === dir)) return { nodes: [], next: '' };
+      return isLasting(error) ? { nodes: [], next: '', error } : { ...page, error };
+    });
     const now = performance.now();
     const passing = page.error && !isLasting(page.error);
     due = Math.min(due, now + Math.min(passing ? 2000 : Infinity, ...page.nodes.map(renewalPause)));
@@ -106,6 +99,13 @@ export function Listing({ api, name, hidden }) {
       </table>`}
     </div>`;
 }
+
+// Roots takes the place of the listing of a directory that only leads to the user's keys.
+/** @param {{api: Api, name: string, nodes: Entry[]}} props */
+export const Roots = ({ api, name, nodes }) => nodes.length > 0 && html`
+  <table class="keys" aria-label="Contents"><tbody>${nodes.map((node) => html`<tr key=${node.key}>
+    <td class="key"><${KeyLink} api=${api} node=${node} dir=${name} /></td>
+    <td class="wide dim">${node.dir && 'directory'}</td></tr>`)}</tbody></table>`;
 
 /** @param {Api} api @param {string} dir */
 function emptyText({ names, version }, dir) {

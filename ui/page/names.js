@@ -1,6 +1,7 @@
 // The names of keys of the v2 API, as the page needs them. v3/names.js has functions of the same names.
 
 export const home = '#';
+export const access = '#access';
 export const top = '/';
 
 /** @type {Rename} */
@@ -28,9 +29,10 @@ export function unescape(text) {
   }
 }
 
-// place is what an address says: {key}, {search, values}, or nothing.
+// place is what an address says: {key}, {search, values}, {access}, or nothing.
 /** @type {(hash: string) => Place} */
 export function place(hash) {
+  if (hash === access) return { access: true };
   const text = unescape(hash.slice(1));
   if (/^(search|values)=/.test(text)) return { search: text.slice(7), values: text.startsWith('values') };
   return text.startsWith('/') ? { key: text.replace(/(.)\/+$/, '$1') } : {};
@@ -41,10 +43,6 @@ export function place(hash) {
 export const isPath = (text) => text.startsWith('/');
 /** @type {Rename} */
 export const fromText = (text) => '/' + text.split('/').filter(Boolean).join('/');
-
-// directories reads the paths that somebody enters: /app/, app/*, with commas or blanks between them.
-/** @param {string} text */
-export const directories = (text) => text.split(/[\s,]+/).map((p) => '/' + p.replace(/^\/+|[/*]+$/g, '')).filter((p) => p !== '/');
 
 // ofShare is the directory that the server means by the path of a share.
 /** @type {Rename} */

@@ -1,8 +1,8 @@
 // The keys that have a text in their names or values.
 import { html, useEffect, useState } from 'preact';
-import { codes } from './api.js';
+import { ApiError, codes } from './api.js';
 import { visible } from './escapes.js';
-import { Excerpt, marked } from './excerpt.js';
+import { Excerpt, briefOf, marked } from './excerpt.js';
 import { Later } from './later.js';
 import { keyCount } from './text.js';
 
@@ -14,12 +14,25 @@ const maxElsewhere = 10; // hits of the other API
  * @typedef {Pick<DetailProps, 'api' | 'other' | 'hidden'> & {text: string, values?: boolean}} Asked
  */
 
+// hitsIn searches one root of the tree. The APIs search only below directories.
+/** @param {Api} api @param {Root} root @param {string} text @param {Parameters<Api['find']>[2]} options */
+async function* hitsIn(api, { key, kind }, text, options) {
+  if (kind !== 'dir') {
+    const wanted = text.toLowerCase();
+    const { dir } = await api.look(key);
+    const node = options.values && !dir ? await api.read(key) : null;
+    if (node?.text?.toLowerCase().includes(wanted)) yield [briefOf(node, wanted)];
+    if (!options.values && api.names.title(key).toLowerCase().includes(wanted)) yield [{ key, dir }];
+  }
+  if (kind !== 'key') yield* api.find(key, text, options);
+}
+
 // useHits returns the hits in the user's directories as they are found. If no name has the text, it
 // searches the values.
 /** @param {Asked} asked @param {number} most */
 function useHits({ api, text, values, hidden }, most) {
   const [result, setResult] = useState(/** @type {Result} */ ({ hits: [] }));
-  const { roots } = api.session;
+  const { roots, barred, note } = api.session;
   useEffect(() => {
     let ended = false;
     let inValues = values;
@@ -29,15 +42,16 @@ function useHits({ api, text, values, hidden }, most) {
     const show = (done, error) => ended || setResult(
       { hits: found.slice(0, most), values: inValues, more: found.length > most, done, error });
     async function scan() {
-      for (const root of roots.length ? roots : [api.names.top]) {
+      if (barred || !roots.length) throw new ApiError(401, { message: note });
+      for (const root of roots) {
         try {
-          for await (const nodes of api.find(root, text, { most: most + 1, values: inValues, hidden })) {
+          for await (const nodes of hitsIn(api, root, text, { most: most + 1, values: inValues, hidden })) {
             found.push(...nodes);
             if (ended || found.length > most) return;
             show(false);
           }
         } catch (error) {
-          if (error.code !== codes.notFound) throw error;
+          if (![codes.notFound, codes.notADirectory].includes(error.code)) throw error;
         }
       }
     }

@@ -2,13 +2,13 @@
 import { html, useEffect, useRef } from 'preact';
 
 // ListShares tells found which directories are shared, after each look at the cluster. With
-// passwords only root may know. Others ask once, because a refused password counts as a guess.
+// passwords only root may know. A refusal ends the requests, because it counts as a guess.
 /** @param {{api: Api, now: Overview | null, found: (dirs: string[]) => void}} props */
 export function ListShares({ api, now, found }) {
   const denied = useRef(false);
   useEffect(() => {
     let current = true;
-    if (!now?.shares || denied.current) found([]);
+    if (!now?.shares || !api.session.manages || denied.current) found([]);
     else {
       api.shares().then((paths) => current && found(paths.map(api.names.ofShare)), (error) => {
         denied.current = !!error.denied;

@@ -1,8 +1,8 @@
 // The tree as far as it has been opened. Directories come in parts, and follow the events.
-import { codes, list, removed } from './api.js';
+import { codes, indexOf, list, removed, rootOf } from './api.js';
 import * as names from './names.js';
 
-const { base, parent } = names;
+const { base, endsWith, parent } = names;
 
 const partSize = 1000;
 
@@ -14,12 +14,13 @@ export const drawDelay = 100;
 const isHidden = (key) => base(key).startsWith('_');
 
 // Tree knows the directories that were loaded. It calls changed() after each change of rows(). roots
-// are the directories that are shown if the user may not read everything.
+// are where the tree begins: the top, or the parts that the user may read.
 export class Tree {
   /** @type {Names} */ names = names;
   /** @type {Map<string, Dir>} */ dirs = new Map();
   /** @type {Map<string, Promise<void>>} */ loading = new Map();
   /** @type {Set<string>} */ unsaved = new Set();
+  /** @type {Set<string>} */ missing = new Set(); // roots
   /** @type {Row[] | null} */ listed = null;
   /** @type {number | null} */ timer = null;
   /** @type {boolean | undefined} */ hidden = false;
@@ -28,10 +29,14 @@ export class Tree {
   fresh = false; // it was read since the last watch began; only v3 needs to know
   empty = 'There are no keys.';
 
-  /** @param {string[]} roots @param {() => void} changed */
+  /** @param {Root[]} roots @param {() => void} changed */
   constructor(roots, changed) {
     this.roots = roots;
     this.told = changed;
+  }
+
+  get whole() {
+    return this.roots[0]?.key === this.names.top;
   }
 
   changed() {
@@ -58,7 +63,7 @@ export class Tree {
   // ask requests all directories on the way to a key at once, and returns the tree. begin waits
   // for the answers, and reports what has failed.
   ask(key = this.names.top) {
-    if (!this.roots.length) for (const crumb of this.names.crumbs(key)) this.load(crumb.key).catch(() => {});
+    if (this.whole) for (const crumb of this.names.crumbs(key)) this.load(crumb.key).catch(() => {});
     return this;
   }
 
@@ -71,12 +76,55 @@ export class Tree {
     this.changed();
   }
 
-  async openTop() {
-    if (!this.roots.length) return this.load(this.names.top);
-    const nodes = this.roots.map((key) => ({ key, dir: true, root: true }));
-    for (const { key } of nodes) await this.load(key);
-    this.dirs.set(this.names.top, { nodes, next: '', open: true, fixed: true });
+  openTop() {
+    return this.whole ? this.load(this.names.top) : this.readRoots();
+  }
+
+  async readRoots() {
+    await Promise.all(this.roots.map((root) => this.readRoot(root)));
+    this.listRoots();
     this.changed();
+  }
+
+  /** @param {Root} root */
+  async readRoot(root) {
+    try {
+      if (root.kind === 'key') this.readAt(await indexOf(root.key));
+      else await this.load(root.key);
+      this.missing.delete(root.key);
+    } catch (error) {
+      if (![codes.notFound, codes.notADirectory].includes(error.code)) throw error;
+      this.readAt(error.body.index);
+      this.markMissing(root);
+    }
+  }
+
+  // markMissing leaves an empty directory, which events can fill.
+  /** @param {Root} root */
+  markMissing({ key, kind }) {
+    this.missing.add(key);
+    if (kind !== 'key') this.dirs.set(key, { nodes: [], next: '', open: true });
+  }
+
+  listRoots() {
+    const nodes = this.roots.filter(({ key, kind }) => kind !== 'stem' || !this.missing.has(key))
+      .map(({ key }) => ({ key, dir: this.dirs.has(key), root: true }));
+    this.dirs.set(this.names.top, { nodes, next: '', open: true, fixed: true });
+  }
+
+  // rootsBelow returns the roots that a directory leads to, if the user may not list that directory.
+  /** @param {string} dir */
+  rootsBelow(dir) {
+    const { top, isBelow } = this.names;
+    if (rootOf(this, dir)) return undefined;
+    const nodes = this.dirs.get(top)?.nodes.filter(({ key }) => isBelow(key, dir)) ?? [];
+    return nodes.length || dir === top ? nodes : undefined;
+  }
+
+  // readAt notes the index of a read. The watch begins after the oldest.
+  /** @param {number} index */
+  readAt(index) {
+    this.index = Math.min(this.index || index, index);
   }
 
   // load reads a directory, or more of it, and nothing of a key that is none. Whoever asks for one that is being read waits for that.
@@ -91,10 +139,13 @@ export class Tree {
   async read(key, more) {
     const old = more ? this.dirs.get(key) : undefined;
     const part = await list(key, { after: old?.next, limit: partSize, hidden: this.hidden });
-    if (!part.dir) return;
+    this.readAt(part.index);
+    if (!part.dir) {
+      this.dirs.delete(key);
+      return;
+    }
     const nodes = old ? old.nodes.concat(part.nodes) : part.nodes;
     this.dirs.set(key, { nodes, next: part.next, open: true });
-    this.index = this.index ? Math.min(this.index, part.index) : part.index;
     this.changed();
   }
 
@@ -109,9 +160,9 @@ export class Tree {
   // reveal opens the directories above a key, as far as the user may, and the key if it is one.
   /** @param {string} key */
   async reveal(key) {
-    const { crumbs, isBelow } = this.names;
-    for (const { key: dir } of crumbs(key).slice(0, -1)) {
-      if (this.roots.length && !this.roots.some((root) => dir === root || isBelow(dir, root))) continue;
+    const way = [];
+    for (let dir = this.above(key); dir !== this.names.top; dir = this.above(dir)) way.unshift(dir);
+    for (const dir of way) {
       const known = this.dirs.get(dir);
       if (!known) await this.load(dir);
       else known.open = true;
@@ -124,8 +175,9 @@ export class Tree {
 
   // reload reads every loaded directory again, after changes were missed.
   async reload() {
-    const keys = [...this.dirs].filter(([, dir]) => !dir.fixed).map(([key]) => key);
+    const keys = [...this.dirs].filter(([key, dir]) => !dir.fixed && !this.find(key)?.root).map(([key]) => key);
     this.index = 0;
+    if (!this.whole) await this.readRoots();
     for (const key of keys) {
       try {
         await this.load(key);
@@ -169,7 +221,22 @@ export class Tree {
     if (isHidden(key) && !this.hidden) return;
     if (removed(event)) this.drop(key);
     else this.put({ key, dir, modifiedIndex, expiration }, !event.prevNode);
+    if (!this.whole) this.applyToRoots(event);
     this.changedSoon();
+  }
+
+  /** @param {Change} event */
+  applyToRoots(event) {
+    const { key, dir } = event.node;
+    for (const root of this.roots) {
+      if (removed(event)) {
+        if (endsWith(root.key, key)) this.markMissing(root);
+      } else if (endsWith(key, root.key)) {
+        this.missing.delete(root.key);
+        if (key === root.key && !dir) this.dirs.delete(key);
+      }
+    }
+    this.listRoots();
   }
 
   /** @param {string} key */
@@ -214,8 +281,16 @@ export class Tree {
     }
   }
 
+  // above returns the directory that lists a key in this tree.
+  /** @param {string} key */
+  above(key) {
+    const [root, dir] = [rootOf(this, key), this.names.parent(key)];
+    if (!root || root.key === key) return this.names.top;
+    return rootOf({ names: this.names, roots: [root] }, dir) ? dir : root.key; // v3's may end within a name
+  }
+
   /** @param {string} key */
   find(key) {
-    return this.dirs.get(this.names.parent(key))?.nodes.find((n) => n.key === key);
+    return this.dirs.get(this.above(key))?.nodes.find((n) => n.key === key);
   }
 }

@@ -76,7 +76,7 @@ export function TreeView({ tree, shares, selected, select, open }) {
   /** @param {Row} row */
   function leave(row) {
     if (row.node && row.open) return open(row.node.key);
-    const above = rows.findIndex((r) => r.node?.key === (row.node ? names.parent(row.node.key) : row.more));
+    const above = rows.findIndex((r) => r.node?.key === (row.node ? tree.above(row.node.key) : row.more));
     if (above >= 0) moveTo(above);
   }
 
@@ -97,7 +97,7 @@ export function TreeView({ tree, shares, selected, select, open }) {
           <${Row} key=${idOf(row)} names=${names} row=${row} i=${first + n} active=${first + n === at} unsaved=${tree.unsaved.has(idOf(row))}
             shared=${shares.includes(idOf(row))} selected=${row.node?.key === selected} act=${() => { setActive(idOf(row)); act(row); }} />`)}
       </div>
-      ${tree.begun && rows.length === 0 && html`<p class="empty">${tree.empty}</p>`}
+      ${tree.begun && tree.whole && rows.length === 0 && html`<p class="empty">${tree.empty}</p>`}
     </div>`;
 }
 

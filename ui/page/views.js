@@ -4,6 +4,7 @@ export { ClusterView } from './clusterview.js';
 export { Detail } from './detail.js';
 export { NewKey, SignIn } from './dialogs.js';
 export { Header } from './header.js';
+export { Later } from './later.js';
 export { Follow } from './live.js';
 export { Removed } from './remove.js';
 export { Search } from './search.js';

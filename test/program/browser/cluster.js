@@ -3,7 +3,7 @@ const assert = require('node:assert/strict');
 const { ask3, get, journey, pictures, scene } = require('./page.js');
 const { plant } = require('./sample.js');
 
-journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (page, url, slow) => {
+journey({ colorScheme: 'dark', viewport: { width: 1100, height: 1100 } }, async (page, url, slow) => {
   if (pictures) {
     await plant(url, 500);
     await page.reload();
@@ -12,10 +12,14 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 880 } }, async (
   await page.getByRole('row', { name: new RegExp(`^${slow} .* slow`) }).waitFor();
   await page.getByRole('alert').getByText(`${slow} is slow.`).waitFor();
   await page.getByText(/Requests a second [\d.]+/).first().waitFor();
-  for (const end = Date.now() + 50000; pictures && Date.now() < end;) { // so that there is something to plot
+  let looks = 0;
+  page.on('response', (r) => { looks += Number(r.url().endsWith('/metrics')); });
+  while (pictures && looks < 17) { // so that there is something to plot
     await Promise.all([get(url, '/myapp/log_level'), ask3(url, 'kv/range', { key: 'YQ==', serializable: true })]);
   }
   await page.locator('.unwell', { hasText: slow }).waitFor();
+  const recent = page.getByRole('group', { name: 'Recent warnings' });
+  if (pictures && !await recent.getByRole('listitem').count()) await recent.getByRole('button').click();
   await scene(page, 'ui-cluster');
   assert.deepEqual(await page.locator('.members td:first-child strong').allTextContents(), ['m0', 'm1', 'm2']);
   await page.locator('.members .leader').waitFor();

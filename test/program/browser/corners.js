@@ -114,6 +114,13 @@ async function authenticationIsOff(page, url) {
     await button(page, 'Sign in').click();
     await page.getByRole('heading', { name: 'Authentication is off' }).waitFor();
     assert.equal(await page.getByLabel('Password').count(), 0);
+    const asked = await page.evaluate(() => performance.getEntries().map((entry) => entry.name));
+    assert.deepEqual(asked.filter((name) => /auth|access|lease/.test(name)), []);
+    await page.keyboard.press('Escape');
+    await page.getByRole('link', { name: 'Access' }).click();
+    await page.getByText(/Authentication is off for v. keys/).waitFor();
+    await page.getByRole('row', { name: /all keys .*all keys .*anybody without a password/ }).waitFor();
+    await page.getByRole('row', { name: /^root .*nobody/ }).waitFor();
   }
 }
 

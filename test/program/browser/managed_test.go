@@ -5,6 +5,7 @@ package browser
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"pando/test/harness/managed"
@@ -27,4 +28,10 @@ func TestSelfManaged(t *testing.T) {
 	dir := t.TempDir()
 	first.Pando(t, "cert", "root", "--out", dir, "--ttl", "90d")
 	walk(t, "managed.js", "https://"+first.Options.Client, dir, replica.Name)
+
+	first.Pando(t, "cert", "ann", "--out", dir, "--allow", "/app/")
+	walk(t, "certified.js", "https://"+first.Options.Client, dir)
+	if history := first.Pando(t, "history"); strings.Contains(history, "refused") {
+		t.Errorf("the page was refused:\n%s", history)
+	}
 }

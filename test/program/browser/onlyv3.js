@@ -22,4 +22,19 @@ journey({}, async (page, url) => {
   await page.goto(url + '/ui/');
   await row('old').waitFor();
   assert.equal(await tabs.count(), 2);
+
+  // A key that is written elsewhere while a directory loads does not end up in that directory.
+  await put3(url, 'a/one', '1');
+  await page.getByRole('link', { name: 'v3 keys' }).click();
+  await row('greeting').waitFor();
+  await page.route('**/kv/range', async (route) => {
+    if (route.request().postDataJSON().key !== btoa('a/')) return route.continue();
+    const response = await route.fetch();
+    await put3(url, 'later', '1');
+    await row('later').waitFor();
+    return route.fulfill({ response });
+  });
+  await page.getByRole('tree').press('ArrowRight');
+  await row('one').waitFor();
+  assert.equal(await row('later').count(), 1);
 });

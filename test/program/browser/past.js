@@ -29,6 +29,10 @@ function userOf(page, url) {
     await page.keyboard.press('Enter');
     await dialog.waitFor({ state: 'detached' });
   }
+  // hasTop waits until the first level of the tree has exactly these paths.
+  /** @param {string[]} paths */
+  const hasTop = (paths) => page.waitForFunction((wanted) => (
+    [...document.querySelectorAll('[aria-level="1"]')].map((row) => row.getAttribute('title')).join() === wanted), paths.join());
   // unfold opens the history.
   async function unfold() {
     await page.locator('.detail > .buttons').waitFor();
@@ -57,7 +61,7 @@ function userOf(page, url) {
     await dialog.waitFor({ state: 'detached' });
     await sees(outcome);
   }
-  return { page, url, dialog, rows, value, click, sees, go, listed, find, signIn, unfold, open, undo, previews, confirm };
+  return { page, url, dialog, rows, value, click, sees, go, listed, find, signIn, hasTop, unfold, open, undo, previews, confirm };
 }
 
 // remove deletes a key of the v2 API and all below it, as another client would.

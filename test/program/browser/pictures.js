@@ -1,5 +1,6 @@
 // The pictures of the manual and the README.
 const assert = require('node:assert/strict');
+const { asRoot } = require('./admin.js');
 const { journey, put, put3, scene } = require('./page.js');
 const { userOf } = require('./past.js');
 const { patroni, plant } = require('./sample.js');
@@ -7,10 +8,23 @@ const { patroni, plant } = require('./sample.js');
 /** @param {string} url */
 async function addUsers(url) {
   for (const user of ['root', 'alice', 'deploy']) {
-    const body = JSON.stringify({ user, password: 'secret', roles: ['root'] });
+    const body = JSON.stringify({ user, password: user === 'root' ? 'r' : 'secret', roles: ['root'] });
     assert.ok((await fetch(`${url}/v2/auth/users/${user}`, { method: 'PUT', body })).ok);
   }
   assert.ok((await fetch(url + '/v2/auth/enable', { method: 'PUT' })).ok);
+}
+
+/** @param {string} url */
+async function addRoles(url) {
+  await asRoot(url, 'DELETE', 'auth/roles/guest');
+  for (const { role, user, ...kv } of [
+    { role: 'guest', read: ['/service/shop/leader'] },
+    { role: 'myapp', user: 'web', read: ['/myapp/*', '/sessions*'], write: ['/sessions*'] },
+    { role: 'patroni', user: 'postgres', read: ['/service/*'], write: ['/service/*'] },
+  ]) {
+    await asRoot(url, 'PUT', 'auth/roles/' + role, JSON.stringify({ role, permissions: { kv } }));
+    if (user) await asRoot(url, 'PUT', 'auth/users/' + user, JSON.stringify({ user, password: 'p', roles: [role] }));
+  }
 }
 
 journey({ locale: 'en-GB' }, async (page, url, sessions) => {
@@ -89,4 +103,11 @@ journey({ locale: 'en-GB' }, async (page, url, sessions) => {
   await go('/sessions');
   await sees('Page 1');
   await scene(page, 'sessions');
+
+  await page.locator('.note').getByRole('button', { name: 'Close' }).click();
+  await addRoles(url);
+  await page.setViewportSize({ width: 1100, height: 520 });
+  await go('access');
+  await page.getByRole('cell', { name: 'postgres' }).click();
+  await scene(page, 'ui-access');
 });

@@ -9,7 +9,6 @@ journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true 
   await dialog.getByText('This server wants to know who you are').waitFor();
   await dialog.getByLabel('Name').fill('bob');
   await dialog.getByLabel('Password').fill('wrong');
-  await dialog.getByLabel('Only these directories').fill('/app/*');
   await dialog.getByRole('button', { name: 'Sign in' }).click();
   await dialog.getByText('Wrong name or password').waitFor();
   await dialog.getByLabel('Password').fill('b');

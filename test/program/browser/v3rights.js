@@ -13,7 +13,6 @@ journey({}, async (page, url) => {
     await dialog.getByRole('button', { name: 'Sign in' }).click();
   };
   await dialog.getByText('This server wants to know who you are').waitFor();
-  await dialog.getByLabel('Only these directories').fill('/app/, /shared/*');
   await signIn('wrong');
   await dialog.getByText('Wrong name or password').waitFor();
   await signIn('b');
@@ -40,7 +39,6 @@ journey({}, async (page, url) => {
   await value.fill('bob was here');
   await save();
   await dialog.getByText('The server does not know you any more').waitFor();
-  await dialog.getByLabel('Only these directories').fill('/app/ /shared/');
   await signIn('c');
   await dialog.waitFor({ state: 'detached' });
   await save();

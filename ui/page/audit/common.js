@@ -1,6 +1,14 @@
 // What the views of the history and of the busiest clients share.
 import { html } from 'preact';
+import { ApiError } from '../api.js';
 import { visible } from '../escapes.js';
+
+// askAsRoot sends no request for a user who is known not to be root, because each refusal is recorded.
+/** @param {Api} api @param {string} path @param {AbortSignal} signal */
+export async function askAsRoot(api, path, signal) {
+  if (!api.session.manages) throw new ApiError(401, {});
+  return (await api.request(path, { signal })).json();
+}
 
 // Refusal says why there is no answer. what is the thing that was asked for.
 /** @param {{error: Failure, what: string}} props */

@@ -3,6 +3,7 @@
 import { codes } from '../api.js';
 import { forURL, toBytes } from '../escapes.js';
 import { covers, scopeOf } from '../undo/scopes.js';
+import { askAsRoot } from './common.js';
 import { Versions } from './versions.js';
 
 const linesPerRead = 10; // a line that has to be read from an earlier state counts as so many
@@ -22,7 +23,7 @@ async function recordsOf(api, scope, { missing, last, refusal, signal }) {
   const key = scope.prefix ? scope.key.replace(/[^/]*$/, '') || '/' : scope.key;
   const recursive = api.version === 'v2' || !!scope.prefix || missing;
   const query = `key=${forURL(key)}&api=${api.version}&recursive=${recursive}&last=${last}`;
-  const { records, ...rest } = await (await api.request('/v2/history?' + query, { signal })).json();
+  const { records, ...rest } = await askAsRoot(api, '/v2/history?' + query, signal);
   /** @param {Line} line */
   const belongs = (line) => !scope.prefix || line.rangeEnd || covers(api, scope, { key: toBytes(line.key, line.key64) });
   return { ...rest, records: (records ?? []).filter(belongs).reverse() };

@@ -1,5 +1,6 @@
 // The route /v2/top, which has the busiest clients and the recent warnings.
 import { useEffect, useState } from 'preact';
+import { askAsRoot } from './common.js';
 
 /** @typedef {{clients?: Load[] | null, recent?: Warning[], gaps?: Gap[], error?: Failure}} Top */
 
@@ -15,7 +16,7 @@ export function useTop(api, user, pause, query = '') {
     async function ask() {
       /** @type {Top | false} */
       const answer = !document.hidden
-        && await api.request('/v2/top' + query, { signal }).then((r) => r.json()).catch((error) => ({ error }));
+        && await askAsRoot(api, '/v2/top' + query, signal).catch((error) => ({ error }));
       if (signal.aborted) return;
       if (answer) setTop(answer);
       if (!answer || !answer.error?.denied && answer.error?.status !== 404) timer = setTimeout(ask, pause);

@@ -4,8 +4,6 @@ import { forURL, toBytes } from '../escapes.js';
 import { flatten } from '../items.js';
 import { checkSize } from './limits.js';
 
-const notADirectory = 104; // a key above it had a value
-
 /** @typedef {{index: number, expiresAbove?: boolean, shares?: string[], timed?: string[]}} Facts */
 
 /** @param {string} why */
@@ -67,19 +65,19 @@ export const shares = (state, key) => state.shares.some((dir) => key.startsWith(
 /** @type {(request: Api['request'], key: string, query: string, signal?: AbortSignal) => Promise<{node?: KeyNode, past: Facts}>} */
 export function nodeAt(request, key, query, signal) {
   return request(`/v2/past/keys${forURL(key)}?encoding=base64&${query}`, { signal }).then(boundedJSON, (error) => {
-    if ([codes.notFound, notADirectory].includes(error.code)) return error.body;
+    if ([codes.notFound, codes.notADirectory].includes(error.code)) return error.body;
     throw explained(error);
   });
 }
 
 // treeAt reads a key of the v2 API and all below it. query says when.
 /**
- * @param {Api['request']} request @param {string} key @param {string} query @param {AbortSignal} signal
+ * @param {Pick<Api, 'request' | 'session'>} api @param {string} key @param {string} query @param {AbortSignal} signal
  * @returns {Promise<Snapshot>}
  */
-export async function treeAt(request, key, query, signal) {
+export async function treeAt({ request, session }, key, query, signal) {
   const { answer: { node, past }, lacksHidden } = await withHidden((hidden) => (
-    nodeAt(request, key, `recursive=true&hidden=${hidden}&${query}`, signal)));
+    nodeAt(request, key, `recursive=true&hidden=${hidden}&${query}`, signal)), session);
   const nodes = (node ? flatten(node) : [])
     .map((one) => ({ ...one, key: toBytes(one.key ?? '/', one.key64), nodes: undefined }))
     .filter((one) => one.key !== '/');

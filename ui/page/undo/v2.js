@@ -1,5 +1,5 @@
 // Undo for the v2 API. v3.js has functions of the same names.
-import { codes, request, written } from '../api.js';
+import { codes, request, session, written } from '../api.js';
 import { forURL, toBytes } from '../escapes.js';
 import { checkSize } from './limits.js';
 import { nodeAt, treeAt } from './past.js';
@@ -13,9 +13,9 @@ const conflicts = [codes.notFound, codes.compareFailed, codes.exists, 102, 104, 
 // read returns the keys of a scope at an index, and now.
 /** @type {Undo['read']} */
 export async function read({ key }, index, signal) {
-  const then = await treeAt(request, key, `index=${index}`, signal);
+  const then = await treeAt({ request, session }, key, `index=${index}`, signal);
   checkSize({ keys: then.nodes.filter((node) => !node.dir).length });
-  const now = await treeAt(request, key, 'quorum=true', signal);
+  const now = await treeAt({ request, session }, key, 'quorum=true', signal);
   checkSize({ keys: now.nodes.filter((node) => !node.dir).length });
   if (then.lacksHidden !== now.lacksHidden) throw new Error('Your rights have just changed. Try again.');
   return { then, now };

@@ -1,6 +1,6 @@
 // Undo for the v3 API. v2.js describes the exported functions.
 import { forURL } from '../escapes.js';
-import { ask, decode, nodeOf, request, transact } from '../v3/api.js';
+import { ask, decode, nodeOf, request, session, transact } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
 import { checkSize } from './limits.js';
 import { moment, pathInV2, shares, tooLongAgo, treeAt } from './past.js';
@@ -32,7 +32,7 @@ export async function keyAt(key, revision, signal) {
 // having one if the user may not look.
 /** @type {(keys: Snapshot, path: string, query: string, signal: AbortSignal) => Promise<Snapshot>} */
 async function withTTLs(keys, path, query, signal) {
-  const tree = await treeAt(request, path, query + '&values=false', signal);
+  const tree = await treeAt({ request, session }, path, query + '&values=false', signal);
   /** @param {string} key */
   const mayExpire = (key) => tree.expires(key) || !!tree.lacksHidden && key.includes('/_', path.length - 1);
   return { ...keys, shares: tree.shares, expires: (key) => keys.expires(key) || shares(tree, key) && mayExpire(key) };

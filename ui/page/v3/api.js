@@ -1,14 +1,19 @@
 // What the page asks of the v3 API, in JSON. It has the functions of ../api.js, so that the same views show both.
-import { ApiError, basic, codes, lines, request as requestAs, shares as sharesFor, written } from '../api.js';
-import { dirOf, end, fromText, isDir, prefixOf, textOf, title } from './names.js';
+import {
+  ApiError, basic, codes, lines, openSession, permits, request as requestAs, shares as sharesFor, written,
+} from '../api.js';
+import { dirOf, end, fromText, isDir, prefixOf, textOf, title, top } from './names.js';
 
 export { codes };
 export const version = 'v3';
 export const word = 'revision'; // what a change is counted by
 export const newKeyHelp = 'In seconds. The key gets a lease of its own, which nobody renews.';
 
-/** @type {Api['session']} */
-export const session = { user: '', roots: [] };
+export const session = openSession(top);
+
+// readsAll reports whether a read of all keys with a prefix is likely to be allowed.
+/** @param {string} prefix */
+const readsAll = (prefix) => permits(session.grants.filter((grant) => grant.prefix), prefix);
 
 // A token stays in this page's memory, and so do the rights of who has it.
 let token = '';
@@ -54,9 +59,9 @@ export const transact = (txn) => written(post('kv/txn', JSON.stringify(txn)));
 
 const tokenUse = 2 * 60 * 1000; // ms; the server forgets a token that nobody uses for five minutes
 
-// Even a refused request is a use.
+// Every user may make this request.
 setInterval(() => {
-  if (token && !document.hidden) one('\0', { count_only: true }).catch(() => {});
+  if (token && !document.hidden) ask('auth/user/get', { name: session.user }).catch(() => {});
 }, tokenUse);
 
 /** @type {Api['signIn']} */
@@ -79,7 +84,7 @@ export function range(prefix, { from = prefix, ...options } = {}) {
 }
 
 /** @type {(key: string, options?: Query) => Promise<RangeAnswer>} */
-const one = (key, options) => ask('kv/range', { key: btoa(key), ...options });
+export const one = (key, options) => ask('kv/range', { key: btoa(key), ...options });
 
 // nodeOf gives a key the form that the page's views know.
 /** @type {(kv: KeyValue) => KeyNode} */
@@ -101,7 +106,7 @@ export async function look(name) {
   if (isDir(name)) return { dir: true };
   if ((await one(name, { count_only: true })).count) return { size: 0 };
   const below = name.replace(/\/?$/, '/');
-  if ((await range(below, { limit: 1, keys_only: true })).count) return { at: dirOf(below) };
+  if (readsAll(below) && (await range(below, { limit: 1, keys_only: true })).count) return { at: dirOf(below) };
   throw missing();
 }
 
@@ -214,14 +219,12 @@ export async function removeAll(dir, { revision = 0 }) {
   return { keys: deleted, index: Number(header.revision) + (deleted ? 0 : 1) }; // removing nothing takes no revision
 }
 
-// mayWrite: nobody says so but a write.
-export const mayWrite = async () => true;
-
 // suggest returns how the text of a key may go on.
 /** @type {Api['suggest']} */
 export async function suggest(text) {
   const start = fromText(text);
-  const { nodes } = await list(start.replace(/[^/]*$/, ''), start, 20);
+  if (session.barred || !readsAll(start)) return [];
+  const { nodes } = await list(start, start, 20);
   return nodes.map((node) => title(node.key));
 }
 
@@ -270,16 +273,19 @@ function eventOf({ type, kv }) {
   return { action, node: nodeOf(kv) };
 }
 
+/** @param {string} name of a key or a directory */
+const rangeOf = (name) => (
+  isDir(name) ? { key: btoa(prefixOf(name) || '\0'), range_end: btoa(end(prefixOf(name))) } : { key: btoa(name) });
+
 // watch yields each change from a revision on, and calls begun() when the server has taken the request. index is set where the watch
 // can go on after it was broken off. With several directories it cannot, for one may be ahead of another.
 /** @type {Api['watch']} */
 export async function* watch({ tree, signal, begun }) {
-  const prefixes = tree.roots.length ? tree.roots.map(prefixOf) : [''];
-  const alone = prefixes.length === 1;
+  const alone = tree.roots.length === 1;
   if (!alone && !tree.fresh) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);
   tree.fresh = false;
-  const response = await post('watch', prefixes.map((prefix) => JSON.stringify({
-    create_request: { key: btoa(prefix || '\0'), range_end: btoa(end(prefix)), start_revision: tree.index + 1, progress_notify: true },
+  const response = await post('watch', tree.roots.map(({ key }) => JSON.stringify({
+    create_request: { ...rangeOf(key), start_revision: tree.index + 1, progress_notify: true },
   })).join(''), signal);
   for await (const { error, result } of lines(response)) {
     if (error) throw refusal(error.http_code, error);

@@ -5,5 +5,6 @@ export * as names from './names.js';
 export { Tree } from './tree.js';
 export { Lease } from './views.js';
 
+export const loadAccess = () => import('../access/v3.js');
 export const loadBulk = () => import('./bulk.js');
 export const loadUndo = () => import('../undo/v3.js');

@@ -7,6 +7,7 @@ import { unescape } from '../names.js';
 const all = '\u0100';
 
 export const home = '#v3';
+export const access = '#v3-access';
 export const top = all;
 
 /** @type {Rename} */
@@ -47,8 +48,11 @@ const escape = (key, odd, mark) => key.replace(odd, (c) => mark + c.charCodeAt(0
 /** @type {Rename} */
 const readable = (key) => textOf(bytesOf(key)) ?? escape(key, /[^ -~]/g, '\\x');
 
+// A prefix that ends within a name gets a star: /app* has /apple too.
 /** @type {Rename} */
-export const title = (name) => readable(isDir(name) ? prefixOf(name) : name);
+const starOf = (name) => (isDir(name) && /[^/]$/.test(prefixOf(name)) ? '*' : '');
+/** @type {Rename} */
+export const title = (name) => readable(isDir(name) ? prefixOf(name) : name) + starOf(name);
 /** @type {Rename} */
 export const base = (name) => readable((isDir(name) ? prefixOf(name) : name).slice(above(name).length)) || '(no name)';
 
@@ -63,6 +67,7 @@ const fromUTF8 = (text) => Array.from(new TextEncoder().encode(text), (b) => Str
 
 /** @type {Names['place']} */
 export function place(hash) {
+  if (hash === access) return { access: true };
   if (/^#v3-(search|values)=/.test(hash)) return { search: unescape(hash.slice(11)), values: hash.startsWith('#v3-values') };
   if (!hash.startsWith('#v3=')) return {};
   const star = hash.endsWith('*');
@@ -75,8 +80,6 @@ export function place(hash) {
 export const isPath = (text) => text.includes('/');
 /** @type {Rename} */
 export const fromText = (text) => fromUTF8(text);
-/** @type {Names['directories']} */
-export const directories = (text) => text.split(/[\s,]+/).filter(Boolean).map((p) => dirOf(fromUTF8(p.replace(/\/*\**$/, '/'))));
 /** @type {Rename} */
 export const ofShare = (path) => dirOf(fromUTF8(path + '/'));
 /** @type {Rename} */
@@ -84,7 +87,7 @@ export const inside = (dir) => dir;
 /** @type {Names['isBelow']} */
 export const isBelow = (key, dir) => key !== '' && key.startsWith(prefixOf(dir));
 /** @type {Names['within']} */
-export const within = (key, dir) => title(key.slice(prefixOf(dir).length)) || '(no name)';
+export const within = (key, dir) => title(key.slice(dir.lastIndexOf('/') + 1)) || '(no name)';
 /** @type {Names['endsWith']} */
 export const endsWith = (key, ended) => key === ended;
 
@@ -94,8 +97,8 @@ export function crumbs(name) {
   const key = isDir(name) ? prefixOf(name) : name;
   for (let from = 0, to; from < key.length; from = to) {
     to = key.indexOf('/', from) + 1 || key.length;
-    const dir = key[to - 1] === '/' && (to < key.length || isDir(name));
-    parts.push({ text: readable(key.slice(from, to)), key: dir ? dirOf(key.slice(0, to)) : key });
+    const part = to < key.length ? dirOf(key.slice(0, to)) : name;
+    parts.push({ text: readable(key.slice(from, to)) + starOf(part), key: part });
   }
   return parts;
 }

@@ -1,6 +1,6 @@
-import { removed } from '../api.js';
+import { removed, rootOf } from '../api.js';
 import { Tree as Loaded } from '../tree.js';
-import { list } from './api.js';
+import { list, one } from './api.js';
 import * as names from './names.js';
 
 const { dirOf, prefixOf, top } = names;
@@ -27,6 +27,17 @@ export class Tree extends Loaded {
     this.fresh = true;
   }
 
+  /** @param {Root} root */
+  async readRoot({ key, kind }) {
+    if (kind === 'key') this.readAt(Number((await one(key, { count_only: true })).header.revision));
+    else await this.load(key);
+  }
+
+  /** @param {string} name */
+  rootsBelow(name) {
+    return names.isDir(name) ? super.rootsBelow(name) : undefined;
+  }
+
   async reload() {
     await super.reload();
     this.fresh = true;
@@ -41,9 +52,10 @@ export class Tree extends Loaded {
     const part = await list(prefix, from);
     const dir = { nodes: old ? old.nodes.concat(part.nodes) : part.nodes, next: part.next, open: true };
     this.dirs.set(key, dir);
-    this.index = this.index ? Math.min(this.index, part.index) : part.index;
+    this.readAt(part.index);
     for (const event of this.recent) {
-      if (event.node.modifiedIndex > part.index && event.node.key >= from) this.change(dir, prefix, event);
+      const { key: name, modifiedIndex } = event.node;
+      if (modifiedIndex > part.index && name >= from && name.startsWith(prefix)) this.change(dir, prefix, event);
     }
     this.changed();
   }
@@ -60,10 +72,12 @@ export class Tree extends Loaded {
     const { key, modifiedIndex, createdIndex } = event.node;
     this.recent.push({ action: event.action, node: { key, modifiedIndex, createdIndex } });
     if (this.recent.length > 2 * kept) this.recent.splice(0, kept);
-    for (let end = 0; ;) {
+    const root = rootOf(this, key);
+    if (root?.kind !== 'dir') return;
+    for (let end = prefixOf(root.key).length; ;) {
       const prefix = key.slice(0, end);
       const dir = this.dirs.get(dirOf(prefix));
-      if (dir && !dir.fixed && (prefix || !this.roots.length)) this.change(dir, prefix, event);
+      if (dir) this.change(dir, prefix, event);
       end = key.indexOf('/', end) + 1;
       if (!end) break;
     }

@@ -1,14 +1,18 @@
 // What only v3 keys have: leases.
 import { html, useEffect, useState } from 'preact';
+import { Later } from '../later.js';
 import { duration } from '../text.js';
 import { ask } from './api.js';
 
 const often = 2000; // ms between two looks at a lease, which somebody else renews
 
-// Lease says how long a lease goes on.
+const loadKeys = async () => (await import('./leasekeys.js')).LeaseKeys;
+
+// Lease says how long a lease goes on. A click lists its keys.
 /** @param {{id: string}} props */
 export function Lease({ id }) {
   const [left, setLeft] = useState(/** @type {{TTL?: number, grantedTTL?: number} | null} */ (null));
+  const [open, setOpen] = useState(false);
   useEffect(() => {
     const look = () => document.hidden || ask('lease/timetolive', { ID: id }).then(setLeft, () => setLeft(null));
     look();
@@ -18,5 +22,8 @@ export function Lease({ id }) {
   const { TTL = 0, grantedTTL = 0 } = left ?? {};
   return html`<span title="The key goes with its lease. Saving keeps the lease."><strong class="ttl">
     ${!left ? 'has a lease' : TTL < 0 ? 'its lease has ended' : `expires in ${duration(TTL)}`}</strong>
-    ${TTL > 0 && ` unless renewed for ${duration(grantedTTL)}`} (lease ${BigInt(id).toString(16)})</span>`;
+    ${TTL > 0 && ` unless renewed for ${duration(grantedTTL)}`}${' '}
+    (<button class="link" title="Show the keys on this lease" onClick=${() => setOpen(true)}>
+      lease ${BigInt(id).toString(16)}</button>)</span>
+    ${open && html`<${Later} load=${loadKeys} id=${id} close=${() => setOpen(false)} />`}`;
 }

@@ -1,0 +1,249 @@
+// Users with all kinds of roles sign in to one API, which the argument names. Both APIs have
+// passwords, and a directory is shared.
+const assert = require('node:assert/strict');
+const { adminOfV2, adminOfV3, asRoot } = require('./admin.js');
+const { journey, leave, scene } = require('./page.js');
+const { userOf } = require('./past.js');
+
+/**
+ * @typedef {ReturnType<typeof userOf> & {api: 'v2' | 'v3', admin: import('./admin.js').Admin,
+ *   refused: string[]}} User refused has the page's requests that were not allowed
+ */
+
+// Each case is a user with one role of the same name. v2 and v3 are the top of the tree.
+const cases = [
+  { name: 'app', read: ['/app/*', '/app/sub/*', '/app/x'], v2: ['/app'], v3: ['/app/'], key: '/app/x' },
+  { name: 'all', read: ['/*'], v2: ['/app', '/apple', '/cfg', '/other', '/svc'], v3: ['/'], key: '/apple' },
+  { name: 'stem', read: ['/app*'], v2: ['/app'], v3: ['/app*'], key: '/app/x', beyond: '/apple' },
+  { name: 'one', read: ['/cfg/one'], v2: ['/cfg/one'], v3: ['/cfg/one'], key: '/cfg/one' },
+  { name: 'web', read: ['/svc/web*'], v2: [], v3: ['/svc/web*'], key: '/svc/web', beyond: '/svc/web1', fresh: '/svc/web' },
+  { name: 'two', read: ['/app/*', '/new/*'], v2: ['/app', '/new'], v3: ['/app/', '/new/'], key: '/new/n', fresh: '/new/n' },
+];
+
+/** @param {User} user @param {string} key */
+const entry = ({ page }, key) => page.locator(`[role=treeitem][title="${key}"]:not([aria-expanded])`);
+
+/** @param {User} user @param {string} key */
+const showsValue = ({ page }, key) => (
+  page.waitForFunction((text) => document.querySelector('textarea')?.value === text, 'value of ' + key));
+
+/** @param {User} user @param {string} name */
+const view = ({ page }, name) => page.locator('header').getByRole('link', { name, exact: true }).press('Enter');
+
+// arrive loads the page anew.
+/** @param {User} user */
+async function arrive({ page, url, api, go }, key = '') {
+  await leave(page, url);
+  await go((api === 'v3' ? 'v3=' : '') + key);
+}
+
+/** @param {User} user @param {string} name */
+async function become(user, name) {
+  await view(user, 'Keys');
+  await user.page.locator('.detail > h2', { hasText: /^(All|Your) keys$/ }).waitFor();
+  await user.page.locator('header button').click();
+  await user.signIn(name, 'p');
+}
+
+/** @param {User} user @param {(typeof cases)[number]} role */
+async function findsKeys(user, { key, beyond, fresh, ...tops }) {
+  const { page, api, admin, find, sees, hasTop } = user;
+  await hasTop(tops[api]);
+  assert.equal(await page.getByLabel('hidden').count(), 0);
+  if (fresh) await admin.put(fresh);
+  for (const text of [key.slice(key.lastIndexOf('/') + 1), 'value of']) {
+    await page.getByLabel('Find a key').fill(key.slice(0, 3)); // which asks for suggestions
+    await find(text);
+    await page.getByRole('region', { name: 'Found' }).getByRole('link', { name: key, exact: true }).click();
+    await showsValue(user, key);
+  }
+  await entry(user, key).click();
+  await user.value.click();
+  if (api === 'v2') await sees('You may read this key, but not change it.');
+  await admin.remove(key);
+  await sees('This key was removed.');
+  await admin.put(key);
+  await entry(user, key).waitFor();
+  if (!beyond) return;
+  await admin.put(beyond);
+  if (api === 'v3') await entry(user, beyond).click();
+  else {
+    await sees('The tree cannot list them all.');
+    await find(beyond);
+  }
+  await showsValue(user, beyond);
+}
+
+/** @param {User} user */
+async function eachRole(user) {
+  const { admin, dialog, sees, signIn } = user;
+  for (const { name, read } of cases) {
+    await admin.addRole(name, read);
+    await admin.addUser(name, [name]);
+  }
+  await arrive(user, '/app/x');
+  await dialog.getByText('This server wants to know who you are.').waitFor();
+  assert.equal(await dialog.locator('input').count(), 2);
+  await signIn('app', 'p');
+  await showsValue(user, '/app/x');
+  for (const role of cases) {
+    await become(user, role.name);
+    await findsKeys(user, role);
+  }
+  await admin.remove('/new');
+  await entry(user, '/new/n').waitFor({ state: 'detached' });
+  await user.find('/new');
+  await sees('This directory is empty.');
+}
+
+/** @param {User} user */
+async function leavesNoRefusal(user) {
+  const { page, url, sees, unfold, refused } = user;
+  await unfold();
+  await sees('only root may see who changed a key');
+  await view(user, 'Cluster');
+  await sees('Only root may see the warnings.');
+  assert.deepEqual(refused, []);
+  for (const path of ['history', 'top?recent=1h']) assert.doesNotMatch(await asRoot(url, 'GET', path), /refused|wrong/);
+  assert.deepEqual(await page.evaluate(() => [localStorage.length, sessionStorage.length, document.cookie]), [0, 0, '']);
+}
+
+/** @param {User} user */
+async function losesADirectory(user) {
+  const { api, admin, dialog, hasTop, refused } = user;
+  await view(user, 'Keys');
+  await admin.revoke('two', '/new/*');
+  await admin.put('/new/secret');
+  await hasTop(cases[0][api]);
+  for (const key of ['/app/later', '/app/last']) {
+    await admin.put(key);
+    await entry(user, key).waitFor();
+  }
+  assert.equal(await dialog.count(), 0);
+  assert.ok(refused.length <= 1, refused.join());
+}
+
+// rolesShown returns the cells of the view Access.
+/** @param {User} user */
+async function rolesShown({ page }) {
+  await page.locator('.access table').waitFor();
+  await page.getByText('Loading…').waitFor({ state: 'detached' });
+  return page.locator('.access tbody tr').evaluateAll((rows) => rows.map((row) => [...row.children].map((c) => c.textContent)));
+}
+
+/** @param {User} user */
+async function oddRoles(user) {
+  const { page, api, admin, sees, listed, find } = user;
+  await admin.addUser('idle', []);
+  await become(user, 'idle');
+  await sees('idle has no role that may read keys.');
+
+  await admin.addRole('<img src=x>', api === 'v2' ? ['/cfg', '/<b>\n'] : ['/cfg/a../cfg/p', '/\xff']);
+  await admin.addUser('odd', ['<img src=x>']);
+  await become(user, 'odd');
+  await find(api === 'v2' ? '/cfg' : '/cfg/one');
+  if (api === 'v2') await listed('two value of /cfg/two').waitFor();
+  else {
+    await showsValue(user, '/cfg/one');
+    await sees('You may read all keys from /cfg/a up to, but not including, /cfg/p.');
+  }
+  await view(user, 'Access');
+  const [, [name, read]] = await rolesShown(user);
+  assert.equal(name, '<img src=x>');
+  assert.ok(read?.includes(api === 'v2' ? '/<b>\\n' : '/\\xff'), String(read));
+  assert.equal(await page.locator('main img, main b').count(), 0);
+}
+
+/** @param {User} user */
+async function seesRoles(user) {
+  const { page, api, admin, click, sees } = user;
+  await become(user, 'two');
+  await view(user, 'Access');
+  const anybody = ['no sign-in', 'nothing', 'nothing', 'anybody without a password'];
+  const two = ['two', '/app/* all keys below /app, not /app itself', 'nothing', 'two'];
+  assert.deepEqual(await rolesShown(user), [anybody, two]);
+
+  await click('two');
+  await user.signIn('root', 'r');
+  const all = await rolesShown(user);
+  assert.deepEqual(all.map((row) => `${row[0]}: ${row[3]}`), ['no sign-in: anybody without a password', '<img src=x>: odd',
+    'all: all', 'app: app', 'one: one', 'root: root', 'stem: stem', 'two: two', 'web: web', 'no role: idle']);
+  await scene(page, `${api}-access`);
+
+  for (let first = 1000; first < 2000; first += 20) {
+    await Promise.all(Array.from({ length: 20 }, (_, i) => admin.addRole(`z${first + i}`, [])));
+  }
+  await view(user, 'Keys');
+  await page.getByRole('tree').waitFor();
+  let asked = 0;
+  page.on('request', (r) => { asked += Number(r.url().includes('/auth/role')); });
+  await view(user, 'Access');
+  assert.equal((await rolesShown(user)).length, 52);
+  assert.ok(asked <= 51, `${asked} requests for roles`);
+  await click('Next');
+  await sees('z1091');
+  await page.keyboard.press('Enter'); // the button has kept the focus
+  await sees('Roles 101 to 150 of 1008');
+}
+
+/** @param {User} user */
+async function wrongPassword({ page, dialog, click }) {
+  await click('root');
+  await dialog.getByLabel('Name').fill('all');
+  await dialog.getByLabel('Password').fill('wrong');
+  await page.keyboard.press('Enter');
+  assert.equal(await dialog.getByRole('alert').textContent(), 'Wrong name or password.');
+}
+
+// A guest who may read everything still may not read the share, or watch above it.
+/** @param {User} user */
+async function guest(user) {
+  const { admin, dialog, click, sees, hasTop, refused } = user;
+  refused.length = 0;
+  await admin.addRole('guest', ['/*', '/other/*']);
+  await arrive(user);
+  await click('Cancel');
+  await sees('Shared directories need a sign-in.');
+  await entry(user, '/apple').click();
+  await showsValue(user, '/apple');
+
+  await admin.revoke('guest', '/*');
+  await arrive(user);
+  await hasTop(['/other']);
+  await sees(/^live$/);
+  assert.equal(await dialog.count(), 0);
+  await arrive(user, '/app/x'); // a bookmark
+  await user.signIn('app', 'p');
+  await showsValue(user, '/app/x');
+  await view(user, 'Access');
+  assert.deepEqual((await rolesShown(user))[0],
+    ['guest', '/other/* all keys below /other, not /other itself', 'nothing', 'anybody without a password']);
+  assert.deepEqual(refused, []);
+
+  // The server has the last word about a visitor who does not sign in.
+  await arrive(user, '/app/x');
+  await click('Cancel');
+  await sees('Insufficient credentials');
+  await click('Cancel');
+  await entry(user, '/other/y').click();
+  await showsValue(user, '/other/y');
+}
+
+// During an upgrade, a load balancer may pass the page's question to a member that lacks the route.
+/** @param {User} user */
+async function olderMember(user) {
+  await user.page.route('**/v2/auth/self', (route) => route.fulfill({ status: 404, body: '404 page not found\n' }));
+  await arrive(user);
+  await user.dialog.getByLabel('Only these directories').fill('/app/*');
+  await user.signIn('app', 'p');
+  await user.hasTop(['/app']);
+}
+
+journey({}, async (page, url, api) => {
+  assert.ok(api === 'v2' || api === 'v3');
+  /** @type {User} */
+  const user = { ...userOf(page, url), api, admin: api === 'v2' ? adminOfV2(url) : await adminOfV3(url), refused: [] };
+  page.on('response', (r) => [400, 401, 403].includes(r.status()) && user.refused.push(`${r.url()} ${r.request().postData()}`));
+  const parts = [eachRole, leavesNoRefusal, losesADirectory, oddRoles, seesRoles, wrongPassword];
+  for (const part of api === 'v2' ? [...parts, guest, olderMember] : parts) await part(user);
+});

@@ -1,0 +1,54 @@
+//go:build long
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"pando/test/harness/server"
+)
+
+// startWithShare starts a server that has the same keys and a root in both APIs, and no guest.
+func startWithShare(t *testing.T) *server.Server {
+	s, c := start(t, "--bcrypt-cost=4")
+	server.Send(t, "PUT", s.Endpoint+"/v2/shares/shared", "")
+	for _, key := range strings.Fields("/app/a /app/x /apple /cfg/one /cfg/two /svc/web1 /other/y") {
+		put(t, c, key, "value", "value of "+key)
+		put3(t, s.Endpoint, 0, key, "value of "+key)
+	}
+	enablePasswords3(t, s.Endpoint)
+	askAuth(t, s.Endpoint, "PUT", "/users/root", `{"user":"root","password":"r"}`)
+	askAuth(t, s.Endpoint, "PUT", "/enable", "")
+	askAuth(t, s.Endpoint, "DELETE", "/roles/guest", "")
+	return s
+}
+
+func TestAccess(t *testing.T) {
+	t.Parallel()
+	for _, api := range []string{"v2", "v3"} {
+		t.Run(api, func(t *testing.T) {
+			t.Parallel()
+			s := startWithShare(t)
+			walk(t, "access.js", s.Endpoint, api)
+			s.AwaitLog(t, "wrong user name or password")
+		})
+	}
+}
+
+func TestKeysOnALease(t *testing.T) {
+	t.Parallel()
+	const lease = 1<<62 + 1 // which JavaScript's numbers cannot hold
+	s, _ := start(t, "--bcrypt-cost=4", "--max-txn-ops=1000")
+	ask3(t, s.Endpoint, "lease/grant", map[string]any{"TTL": 3600, "ID": lease})
+	for dir := range 10 {
+		var pairs []string
+		for i := range 1000 {
+			pairs = append(pairs, fmt.Sprintf("/%d/%03d", dir, i), "")
+		}
+		put3(t, s.Endpoint, lease, pairs...)
+	}
+	enablePasswords3(t, s.Endpoint)
+	walk(t, "lease.js", s.Endpoint)
+}

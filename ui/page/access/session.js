@@ -1,0 +1,79 @@
+// Finds out who the user is, and where their tree begins. Rights only spare the page requests that
+// would be refused and recorded. The server still decides about each request.
+import { everything, guards, holder, openSession, rootOf } from '../api.js';
+import { inWords } from './words.js';
+
+const maxRoots = 100; // each takes a request, and a part of the watch's URL
+const widestFirst = ['dir', 'stem', 'key'];
+
+// rootsFor drops the entries that another entry covers.
+/** @param {Names} names @param {Access} access @param {Grant[]} grants */
+function rootsFor(names, access, grants) {
+  /** @type {Root[]} */
+  let roots = [];
+  const all = grants.flatMap((grant) => access.rootFor(grant) ?? []);
+  all.sort((a, b) => widestFirst.indexOf(a.kind) - widestFirst.indexOf(b.kind));
+  for (const root of all) {
+    if (rootOf({ names, roots }, root.key)) continue;
+    roots = [...roots.filter(({ key }) => !rootOf({ names, roots: [root] }, key)), root].slice(0, maxRoots);
+  }
+  return roots.sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+// omissions says what the user may read besides the tree.
+/** @param {Api} api @param {Access} access @param {Grant[]} grants @param {Root[]} roots */
+function omissions(api, access, grants, roots) {
+  const { names } = api;
+  const [first, ...others] = grants.filter((grant) => {
+    const own = access.rootFor(grant);
+    if (own) return !rootOf({ names, roots }, own.kind === 'stem' ? names.parent(own.key) : own.key);
+    return !rootOf({ names, roots }, names.top);
+  });
+  if (!first) return '';
+  return `You may read ${inWords(api, first)}${others.length ? ', and more (see Access)' : ''}. `
+    + 'The tree cannot list them all. Enter the path of a key to open it.';
+}
+
+// typedSession is for a member that is too old to tell the roles. The user types the directories.
+/** @type {(api: Api, login: Login) => Session} */
+function typedSession({ names }, { name, paths = '' }) {
+  const keys = new Set(paths.match(/[^\s,*]+/g)?.map(names.fromText) ?? [names.top]);
+  return {
+    ...openSession(names.top), known: true, login: { name, paths }, user: name, typed: true,
+    roots: [...keys].map((key) => ({ key, kind: 'dir' })),
+  };
+}
+
+// sessionOf asks the server, with the credentials that the API has now.
+/** @type {(api: Api, login: Login) => Promise<Session>} */
+export async function sessionOf(api, login) {
+  const access = await api.loadAccess();
+  const caller = await access.caller(login.name).catch((error) => {
+    if (error.status !== 404 || api.version !== 'v2') throw error;
+  });
+  if (!caller) return typedSession(api, login);
+  const { enabled, roles } = caller;
+  const user = caller.user || login.name;
+  const isRoot = roles.some((role) => role.name === 'root');
+  const otherIsGuarded = guards.includes(api.version === 'v2' ? 'v3' : 'v2');
+  const sharesNeedLogin = otherIsGuarded && guards.includes('shares');
+  // The role guest, which comes with every certificate, could get the whole watch refused.
+  const usable = sharesNeedLogin && caller.user && !login.name ? roles.filter((role) => !role.guest) : roles;
+  const grants = enabled ? usable.flatMap((role) => role.read) : [everything];
+  const roots = rootsFor(api.names, access, grants);
+
+  // A name or a certificate that this API does not know may belong to the other API's root.
+  const mayBeOtherRoot = !caller.user && !!(login.name || await holder());
+  const manages = isRoot || (otherIsGuarded ? mayBeOtherRoot : !enabled);
+  const hasLogin = enabled ? !!caller.user : mayBeOtherRoot;
+  const barred = sharesNeedLogin && !hasLogin && roots[0]?.key === api.names.top;
+
+  let note = omissions(api, access, grants, roots);
+  if (barred) note = 'Shared directories need a sign-in. Without it, the page cannot search or follow changes.';
+  else if (!grants.length && !user) note = 'Sign in to see the keys.';
+  else if (!grants.length) note = `${user} has no role that may read keys. Ask root for one.`;
+  return {
+    known: true, typed: false, login, user, grants, manages, barred, note, restricted: enabled && !isRoot,
+    roots: barred && api.version === 'v3' ? [] : roots, // v3 cannot list the top without all below it
+  };
+}

@@ -1,0 +1,61 @@
+// The users and roles of the v2 API. v3.js has functions of the same names.
+import { permits, request } from '../api.js';
+import { fromText, inside, top } from '../names.js';
+
+/** @typedef {{role: string, permissions: {kv: Record<'read' | 'write', string[] | null>}}} StoredRole */
+
+/** @param {string} path @param {string} [login] */
+const get = async (path, login) => (await request('/v2/auth/' + path, {}, login)).json();
+
+/** @type {(pattern: string) => Grant} */
+function grantOf(pattern) {
+  if (!pattern.endsWith('*')) return { key: pattern };
+  return { key: pattern === '/*' ? '' : pattern.slice(0, -1), prefix: true };
+}
+
+/** @type {(role: StoredRole) => Role} */
+const roleOf = ({ role: name, permissions: { kv: { read, write } } }) => (
+  { name, guest: name === 'guest', read: (read ?? []).map(grantOf), write: (write ?? []).map(grantOf) });
+
+// caller asks who the server takes the page for.
+/** @type {Access['caller']} */
+export async function caller() {
+  const { enabled, user, roles } = await get('self');
+  return { enabled, user, roles: roles.map(roleOf) };
+}
+
+// guest returns the role of clients without a password, if there is one.
+/** @type {Access['guest']} */
+export const guest = async () => (await get('self', '')).roles.map(roleOf).find((/** @type {Role} */ r) => r.guest);
+
+// roles lists all roles. Each has a function that reads it.
+/** @type {Access['roles']} */
+export async function roles() {
+  /** @type {Role[]} */
+  const all = (await get('roles')).roles.map(roleOf);
+  return all.filter((role) => !role.guest).map((role) => async () => role);
+}
+
+// users lists all users, with the names of their roles.
+/** @type {Access['users']} */
+export async function users() {
+  /** @type {{user: string, roles?: StoredRole[]}[]} */
+  const all = (await get('users')).users ?? [];
+  return all.map(({ user, roles = [] }) => ({ name: user, roles: roles.map(({ role }) => role) }));
+}
+
+// mayWrite reads the roles again, because they may have changed since the sign-in.
+/** @type {Required<Access>['mayWrite']} */
+export async function mayWrite(key) {
+  const { enabled, roles } = await caller();
+  return !enabled || roles.some((role) => permits(role.write, key));
+}
+
+// rootFor returns the entry of the tree for a grant, or null if the tree cannot show it.
+/** @type {Access['rootFor']} */
+export function rootFor({ key, prefix }) {
+  const path = fromText(key);
+  if (/\/\.\.?(\/|$)/.test(path)) return null; // a browser would resolve the dots
+  if (prefix && (!key || key === inside(path))) return { key: path, kind: 'dir' };
+  return key === path && key !== top ? { key, kind: prefix ? 'stem' : 'key' } : null;
+}

@@ -1,0 +1,69 @@
+// The users and roles of the v3 API. v2.js describes the exported functions.
+import { everything, guards, holder } from '../api.js';
+import { ask } from '../v3/api.js';
+import { dirOf, end as endOf } from '../v3/names.js';
+
+const atOnce = 4; // requests: a browser allows six connections, and the page's watch has one
+
+/** @typedef {{permType?: string, key?: string, range_end?: string}} Permission READ has no permType */
+
+/** @type {(permission: Permission) => Grant} */
+function grantOf(permission) {
+  const [key, end] = [atob(permission.key ?? ''), atob(permission.range_end ?? '')];
+  if (key <= '\0' && end === '\0') return everything;
+  return end === endOf(key) ? { key, prefix: true } : { key, end };
+}
+
+/** @type {(name: string) => Promise<Role>} */
+async function readRole(name) {
+  if (name === 'root') return { name, read: [everything], write: [everything] }; // it need not exist
+  /** @type {{perm?: Permission[]}} */
+  const { perm = [] } = await ask('auth/role/get', { role: name });
+  /** @param {string} other */
+  const without = (other) => perm.filter(({ permType = 'READ' }) => permType !== other).map(grantOf);
+  return { name, read: without('WRITE'), write: without('READ') };
+}
+
+// readUser finds no roles for a user who has been deleted, and whose certificate may still be valid.
+/** @type {(name: string) => Promise<User>} */
+async function readUser(name) {
+  const { roles = [] } = await ask('auth/user/get', { name }).catch((error) => {
+    if (!/user name not found/.test(error.message)) throw error;
+    return {};
+  });
+  return { name, roles };
+}
+
+/** @template T @param {string[]} names @param {(name: string) => Promise<T>} read @param {AbortSignal} [signal] */
+async function readEach(names, read, signal) {
+  const all = [];
+  for (let at = 0; at < names.length && !signal?.aborted; at += atOnce) {
+    all.push(...await Promise.all(names.slice(at, at + atOnce).map(read)));
+  }
+  return all;
+}
+
+/** @type {Access['caller']} */
+export async function caller(name) {
+  const { enabled = false } = await ask('auth/status', {});
+  const user = name || (guards.includes('ca') ? await holder() : '');
+  if (!enabled || !user) return { enabled, user: '', roles: [] };
+  return { enabled, user, roles: await readEach((await readUser(user)).roles, readRole) };
+}
+
+export const guest = async () => undefined;
+
+/** @type {Access['roles']} */
+export async function roles() {
+  const { roles: names = [] } = await ask('auth/role/list', {});
+  return [...new Set(['root', ...names])].sort().map((name) => () => readRole(name));
+}
+
+/** @type {Access['users']} */
+export const users = async (signal) => readEach((await ask('auth/user/list', {})).users ?? [], readUser, signal);
+
+/** @type {Access['rootFor']} */
+export function rootFor({ key, prefix, end }) {
+  if (end) return null;
+  return prefix ? { key: dirOf(key), kind: 'dir' } : { key, kind: 'key' };
+}

@@ -1,0 +1,34 @@
+// The keys that expire together.
+import { html, useEffect, useState } from 'preact';
+import { Dialog } from '../dialogs.js';
+import { readable } from '../escapes.js';
+import { keyCount } from '../text.js';
+import { ask } from './api.js';
+import { link } from './names.js';
+
+const maxShown = 50;
+
+/** @type {(id: string) => Promise<{text: string, keys?: string[]}>} */
+async function keysOf(id) {
+  try {
+    const { TTL, keys = [] } = await ask('lease/timetolive', { ID: id, keys: true });
+    if (TTL < 0) return { text: 'This lease has ended.' };
+    const more = keys.length > maxShown ? ` These are the first ${maxShown}.` : '';
+    return { text: `${keyCount(keys.length)} will expire with this lease.${more}`, keys: keys.map(atob).sort() };
+  } catch (error) {
+    return { text: error.status === 403 ? 'This lease also has keys that you may not read.' : error.message };
+  }
+}
+
+// LeaseKeys asks only once, because the server sends all names.
+/** @param {{id: string, close(): void}} props */
+export function LeaseKeys({ id, close }) {
+  const [{ text, keys }, setFound] = useState(/** @type {{text: string, keys?: string[]}} */ ({ text: 'Loading…' }));
+  useEffect(() => { keysOf(id).then(setFound); }, [id]);
+  return html`
+    <${Dialog} title="Keys on this lease" cancel="Close" close=${close}>
+      <p role="status" tabindex="-1" autofocus>${text}</p>
+      <ul class="hits">${keys?.slice(0, maxShown).map((key) => html`
+        <li><a href=${link(key)} onClick=${close}><bdi>${readable(key)}</bdi></a></li>`)}</ul>
+    <//>`;
+}
