@@ -34,6 +34,7 @@ func TestEachClientHasItsOwnFewEntries(t *testing.T) {
 func TestAMergedEntryHasOnlyWhatIsTrueOfAllItsLines(t *testing.T) {
 	for _, c := range []struct{ level, a, b, want string }{
 		{"warn", "from=a path=/x method=GET", "from=b path=/y method=GET", "from=(several) method=GET"},
+		{"warn", "remote=a took=7s", "remote=b took=900ms", "remote=(several) took=7s"},
 		{"warn", "from=a:1", `from=a:2 user="x from=b"`, "user=(several) from=a"},
 		{"warn", "from=(several) path=/x", "from=(several) path=/y", "from=(several)"},
 		{"warn", "from=a" + limitNote, "from=a others not logged=5", "from=a others not logged=5" + limitNote},
@@ -128,5 +129,22 @@ func TestBriefHasRoomForEachKind(t *testing.T) {
 	brief := Brief(lines)
 	if len(brief) != 20 || brief[0].Message != "stop" || brief[1].Message != "refusal" || brief[19].Message != "trouble49" {
 		t.Errorf("the lines are %v", brief)
+	}
+}
+
+func TestBriefExplainsAMemberThatIsStillStopped(t *testing.T) {
+	stop := Entry{Member: "a", Message: "c has stopped", Routine: true}
+	for _, c := range []struct {
+		member, next string
+		lines        int
+	}{
+		{"a", "b is back", 2},
+		{"a", "c is back", 0},
+		{"c", "starting Pando", 0},
+	} {
+		got := Brief([]Entry{stop, {Member: c.member, Message: c.next, Routine: true}})
+		if len(got) != c.lines {
+			t.Errorf("after %q: %v, want %d lines", c.next, got, c.lines)
+		}
 	}
 }

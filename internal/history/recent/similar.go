@@ -53,8 +53,7 @@ func (e *Entry) classify() {
 	_, values := fieldsOf(e.Details)
 	e.longest = 0
 	for _, value := range values {
-		lasted, _ := time.ParseDuration(value) // 0 for any other field
-		e.longest = max(e.longest, lasted)
+		e.longest = max(e.longest, durationOf(value))
 	}
 	valueOf := func(names []string) (text string) {
 		for _, name := range names {
@@ -75,6 +74,12 @@ func (e *Entry) classify() {
 	e.likeness[sameMessage] = unique.Make(message)
 	e.likeness[sameGroup] = unique.Make(message + "\n" + group)
 	e.likeness[sameSource] = unique.Make(message + "\n" + group + "\n" + source)
+}
+
+// durationOf returns 0 for a field that is no duration.
+func durationOf(value string) time.Duration {
+	d, _ := time.ParseDuration(value)
+	return d
 }
 
 func (e *Entry) isExpiry() bool { return e.Clients && e.Level == "info" && !e.Routine }
@@ -101,13 +106,14 @@ func (e *Entry) absorb(later *Entry) {
 	e.classify()
 }
 
-// commonDetails returns the fields that are true of two entries.
+// commonDetails returns the fields that are true of two entries. Of two durations, it keeps the longer.
 func commonDetails(a, b string) string {
 	names, inA := fieldsOf(a)
 	more, inB := fieldsOf(b)
 	more = slices.DeleteFunc(more, func(name string) bool { return slices.Contains(names, name) })
 	var pairs []string
 	for _, name := range append(more, names...) {
+		longest := max(durationOf(inA[name]), durationOf(inB[name]))
 		switch {
 		case inA[name] == inB[name]:
 			pairs = append(pairs, name+"="+quote(inA[name]))
@@ -115,6 +121,8 @@ func commonDetails(a, b string) string {
 			pairs = append(pairs, name+"="+quote(commonDirectory(inA[name], inB[name])+"*"))
 		case slices.Contains(userFields, name), slices.Contains(addressFields, name):
 			pairs = append(pairs, name+"="+several)
+		case longest > 0:
+			pairs = append(pairs, name+"="+longest.String())
 		}
 	}
 	return strings.Join(pairs, " ")

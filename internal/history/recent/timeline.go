@@ -10,6 +10,8 @@ const (
 	briefLines = 20
 	// moment is how far apart two members may notice the same event.
 	moment = 2 * time.Second
+	// A member's peers report its clean stop and its return with its name and these words.
+	stopped, back = "has stopped", "is back"
 )
 
 // Sort orders entries by their latest lines, so that the last entry about a state is the true one.
@@ -43,7 +45,6 @@ func (e *Entry) isStop() bool  { return e.Routine && strings.HasSuffix(e.Message
 
 // withoutEchoes leaves out what peers say of a clean restart that the member has reported itself.
 func withoutEchoes(entries []Entry) (kept []Entry) {
-	const stopped, back = "has stopped", "is back"
 	expected := map[string]string{} // by the member that restarts
 	for _, e := range entries {
 		subject, news, _ := strings.Cut(e.Message, " ")
@@ -62,9 +63,29 @@ func withoutEchoes(entries []Entry) (kept []Entry) {
 	return kept
 }
 
-// Brief shortens a timeline to one screen. Routine events alone are not worth a list.
+// isUneventful reports whether all lines are routine, and each member that has stopped is back.
+func isUneventful(lines []Entry) bool {
+	away := map[string]bool{}
+	for _, e := range lines {
+		if !e.Routine {
+			return false
+		}
+		subject, news, _ := strings.Cut(e.Message, " ")
+		switch {
+		case news == stopped:
+			away[subject] = true
+		case e.isStart():
+			delete(away, e.Member)
+		default:
+			delete(away, subject)
+		}
+	}
+	return len(away) == 0
+}
+
+// Brief shortens a timeline to one screen. An uneventful timeline is not worth a list.
 func Brief(lines []Entry) []Entry {
-	if !slices.ContainsFunc(lines, func(e Entry) bool { return !e.Routine }) {
+	if isUneventful(lines) {
 		return []Entry{}
 	}
 	var kept []*Entry
