@@ -93,6 +93,8 @@ func TestHints(t *testing.T) {
 		hints(line, "only with --v3")
 	}
 	silent("ls /ne")
+	clitest.Run(t, s, "set /svc/a/k 1", "share /svc/a", "set --v3 /svc/b/k 1")
+	hints("export /svc", "only with --v3")
 	hints("get --v3 /old/a", "without --v3")
 
 	clitest.Run(t, s, "set --v3 bare 1")
@@ -101,6 +103,7 @@ func TestHints(t *testing.T) {
 	silent("ls /new")
 	silent("-u root:wrong ls /new")
 	hints("-u root:secret ls /new", "only with --v3")
+	hints("-u root:secret export /", "only with --v3")
 	hints("-u root:secret get /new/a", "only with --v3")
 }
 

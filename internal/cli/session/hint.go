@@ -42,7 +42,8 @@ func (s *Session) HintAtOtherAPI(ctx context.Context, c *client.Client, at Targe
 	}
 	return func(err *error) {
 		needsLogin := errors.Is(wait(), rpctypes.ErrUserEmpty)
-		if !client.IsCode(*err, client.CodeKeyNotFound) {
+		notFound := client.IsCode(*err, client.CodeKeyNotFound)
+		if !notFound && !at.Whole { // a login costs the server a tenth of a second
 			return
 		}
 		briefly, cancel := context.WithTimeout(ctx, hintPatience)
@@ -51,7 +52,7 @@ func (s *Session) HintAtOtherAPI(ctx context.Context, c *client.Client, at Targe
 			asker = cfg
 			_ = s.startHintAtV3(ctx, asker, at.Key)()
 		}
-		if at.typed != "" && at.typed[0] != '/' {
+		if notFound && at.typed != "" && at.typed[0] != '/' {
 			_ = s.startHintAtV3(ctx, asker, at.typed)()
 		}
 	}
@@ -107,7 +108,6 @@ func (s *Session) startHintAtV3(ctx context.Context, cfg client.Config, key stri
 }
 
 // hasOwnV3Keys reports whether the v3 API has keys in a directory that it does not share with v2.
-// Only root may list the shares. So it asks whether a key is shared, and then skips its top directory.
 func hasOwnV3Keys(ctx context.Context, cfg client.Config, dir string) (bool, error) {
 	space, err := keyspace.NewV3(cfg, func(string) {})
 	if err != nil {
@@ -127,12 +127,25 @@ func hasOwnV3Keys(ctx context.Context, cfg client.Config, dir string) (bool, err
 		if key == keyspace.Root || key != v2key.Name(key) { // v2 can have no such key
 			return true, nil
 		}
-		now, _ := c.Moment(ctx, client.At{}, key) // etcd lacks the route, and has no shares
-		if !now.Shared {
+		share := shareOf(ctx, c, key)
+		if share == "" {
 			return ctx.Err() == nil, nil
 		}
-		skipped = append(skipped, keyspace.Top(key))
+		skipped = append(skipped, share)
 	}
+}
+
+// shareOf returns the shared directory that has a key, or "". Only root may list the shares, but
+// anybody may ask whether a directory is shared.
+func shareOf(ctx context.Context, c *client.Client, key string) (share string) {
+	for dir := key; dir != share; dir = path.Dir(dir) { // the root is its own parent
+		now, _ := c.Moment(ctx, client.At{}, dir) // etcd lacks the route, and has no shares
+		if !now.Shared {
+			break
+		}
+		share = dir
+	}
+	return share
 }
 
 func (s *Session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
