@@ -11,6 +11,7 @@ const loadClients = async () => (await import('./audit/clients.js')).Clients;
 /** @param {{cluster: Cluster, api: Api, shares: string[]}} props */
 export function ClusterView({ cluster, api, shares }) {
   const { now, looks, lost } = cluster;
+  const showsRecent = api.session.known || !now?.leader; // v3 cannot tell rights without a leader
   return html`
     <section class="cluster" aria-label="Cluster">
       <${Problems} all=${problems(cluster)} />
@@ -19,7 +20,7 @@ export function ClusterView({ cluster, api, shares }) {
       ${now ? html`<${Members} now=${now} lost=${lost} />` : html`<p>Asking the members…</p>`}
       ${!lost && now?.notes?.map(({ text, help, page }) => html`
         <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`}>What to do</a></p>`)}
-      ${now && api.session.known && html`
+      ${now && showsRecent && html`
         <${Later} load=${loadRecent} api=${api} user=${api.session.user} passwords=${now.passwords} />`}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} user=${api.session.user} />
       ${now && looks.length > 0 && html`

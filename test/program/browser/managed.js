@@ -28,4 +28,12 @@ journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url, _, re
     await confirm('1 change was made.');
     await page.getByText('This key was removed.').waitFor(); // which the watch has told
   }
+
+  // Without a leader, v3 does not say who the user is. The warnings matter most then.
+  await page.route('**/v3/auth/status', (route) => route.fulfill({ status: 503, json: { message: 'no leader' } }));
+  const overview = await page.evaluate(async () => (await fetch('cluster.json')).json());
+  await page.route('**/cluster.json', (route) => route.fulfill({ json: { ...overview, leader: '' } }));
+  await page.reload();
+  await page.getByRole('link', { name: 'Cluster' }).click();
+  await page.getByRole('group', { name: 'Recent warnings' }).locator('ol').waitFor({ state: 'attached' });
 });
