@@ -53,7 +53,10 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	if errors.Is(err, errOnlyHiddenDenied) {
 		why = refusals.HiddenDenied
 	}
-	h.gate.LogRefusal(r, why)
+	// The web page finds the oldest event that it can show by asking for an older one.
+	if v2.Code != store.CodeIndexCleared || r.Header.Get("X-Pando-Site") == "" {
+		h.gate.LogRefusal(r, why)
+	}
 	failed, _ := errors.AsType[*parse.OpError](err)
 	h.writeError(w, r, v2, status, failed)
 	return status

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"sync"
 	"testing"
 	"time"
@@ -150,6 +151,13 @@ func TestRights(t *testing.T) {
 		askAuth(t, s.Endpoint, r.method, r.path, r.body)
 	}
 	walk(t, "rights.js", s.Endpoint)
+
+	// A client that has missed events is worth a warning, but the page's search for old events is not.
+	askAs(t, "root", "r", "GET", s.Endpoint+"/v2/keys/missed?wait=true&waitIndex=1", http.StatusBadRequest)
+	s.AwaitLog(t, "/v2/keys/missed")
+	if regexp.MustCompile(`outdated and cleared.*bob`).MatchString(s.Log()) {
+		t.Error("the page has left a warning")
+	}
 }
 
 func TestSlowMember(t *testing.T) {
