@@ -139,7 +139,8 @@ func hasOwnV3Keys(ctx context.Context, cfg client.Config, dir string) (bool, err
 // anybody may ask whether a directory is shared.
 func shareOf(ctx context.Context, c *client.Client, key string) (share string) {
 	for dir := key; dir != share; dir = path.Dir(dir) { // the root is its own parent
-		now, _ := c.Moment(ctx, client.At{}, dir) // etcd lacks the route, and has no shares
+		// A directory above a share counts as shared too, but an arbitrary name in that directory does not.
+		now, _ := c.Moment(ctx, client.At{}, path.Join(dir, "any name")) // etcd lacks the route, and has no shares
 		if !now.Shared {
 			break
 		}
