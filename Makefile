@@ -227,7 +227,7 @@ docs: ## the tables of docs/reference/settings.md and docs/reference/metrics.md,
 
 .PHONY: pictures
 pictures: ## the pictures of the web page in docs/images
-	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -tags long -count=1 -run 'TestPictures|TestSlowMember' ./test/program/browser
+	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -tags long,full -count=1 -run 'TestPictures|TestSlowMember' ./test/program/browser
 
 .PHONY: image
 image: ## the Docker image, with the binary of the release

@@ -2,9 +2,14 @@
 
 package browser
 
-import "testing"
+import (
+	"testing"
+
+	"pando/test/harness/need"
+)
 
 func TestBackupsOnTheOverview(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	s, _ := start(t, "--backup-dir", t.TempDir())
 	walk(t, "backups.js", s.Endpoint, `\d.* ago on default`)

@@ -89,6 +89,7 @@ func TestEdit(t *testing.T) {
 }
 
 func TestCorners(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	s, _ := start(t)
 	walk(t, "corners.js", s.Endpoint)
@@ -107,6 +108,7 @@ func TestSilentMember(t *testing.T) {
 }
 
 func TestLargeDirectory(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	s, c := start(t)
 	putMany(t, c, 30000)
@@ -161,6 +163,7 @@ func TestRights(t *testing.T) {
 }
 
 func TestSlowMember(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t), Faults: true})
 	leader := c.AwaitLeader()

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 )
 
 func TestEveryday(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	for _, api := range []string{"v2", "v3"} {
 		t.Run(api, func(t *testing.T) {
@@ -22,6 +24,7 @@ func TestEveryday(t *testing.T) {
 
 // TestPictures: the scenes of the manual can be reached, and fit on a phone. make pictures keeps them.
 func TestPictures(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	size, sessions := 1, "100"
 	if os.Getenv("PANDO_TEST_PICTURES") != "" {

@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/need"
 )
 
 func TestSelfManaged(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	members := managed.Start(t, 2, "--cert-lifetime", "20d")
 	first, replica := members[0], members[1]

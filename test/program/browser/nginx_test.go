@@ -24,6 +24,7 @@ http {
 
 // TestBehindNginx opens the page by a name, to which a browser sends no Sec-Fetch-Site.
 func TestBehindNginx(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	need.Test(t, need.Program("nginx"))
 	s, c := start(t)

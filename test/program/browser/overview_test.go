@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -51,6 +52,7 @@ func TestStrangersLearnNoNames(t *testing.T) {
 }
 
 func TestQuarantinedMember(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	all := cluster.Start(t, cluster.Options{Size: 3}).Members()
 	healthy, damaged := all[0], all[2]
@@ -72,6 +74,7 @@ func TestQuarantinedMember(t *testing.T) {
 }
 
 func TestSites(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3})
 	all := c.Members()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -18,6 +19,7 @@ func TestUndo(t *testing.T) {
 }
 
 func TestUndoV3(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	s, _ := start(t, "--auto-compaction-retention=0")
 	walk(t, "undo3.js", s.Endpoint, server.Build(t))

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -67,6 +68,7 @@ func TestV3(t *testing.T) {
 
 // TestTransfer: the server takes smaller transactions than the page tries first.
 func TestTransfer(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	s, _ := start(t, "--max-txn-ops=100", "--max-request-bytes=200000")
 	putMany3(t, s.Endpoint, 1200)
@@ -89,6 +91,7 @@ func TestV2Off(t *testing.T) {
 }
 
 func TestLargeV3Directory(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	putMany3(t, s.Endpoint, 30000)

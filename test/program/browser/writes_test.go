@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/need"
 )
 
 func TestWrites(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	for _, api := range []string{"v2", "v3"} {
 		t.Run(api, func(t *testing.T) {
@@ -23,6 +25,7 @@ func TestWrites(t *testing.T) {
 }
 
 func TestSaveWithoutQuorum(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	leader := c.AwaitLeader()
