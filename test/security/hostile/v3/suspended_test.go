@@ -10,12 +10,10 @@ import (
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
-	"pando/test/harness/server/content"
 )
 
 func TestSuspendedClientsDoNotHoldUpAShutdown(t *testing.T) {
