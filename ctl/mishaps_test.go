@@ -15,6 +15,7 @@ import (
 	"pando/ctl"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -119,6 +120,7 @@ func TestEveryCommandHasItsMishaps(t *testing.T) {
 
 // TestMishaps holds every job to the rules in docs/reference/client.md, under every mishap.
 func TestMishaps(t *testing.T) {
+	need.Full(t)
 	t.Parallel()
 	for _, m := range mishaps {
 		t.Run(m.name, func(t *testing.T) {
