@@ -19,6 +19,7 @@ import (
 
 	"pando/share"
 	"pando/store"
+	"pando/test/harness/need"
 	"pando/test/harness/seeds/property"
 )
 
@@ -132,6 +133,7 @@ func (g *rangeRig) stored(t *rapid.T, kv chargedKV, r *pb.RangeRequest) (*pb.Ran
 // TestRangesAgreeWithMVCC: counts from the index, and answers of stored bytes, are those of mvcc at
 // past revisions, during compactions and after installed snapshots. -rapid.seed repeats a run.
 func TestRangesAgreeWithMVCC(t *testing.T) {
+	need.Full(t) // it would take five minutes under the race detector
 	t.Parallel()
 	property.Check(t, func(r *rapid.T) {
 		g := &rangeRig{dir: t.TempDir()}
