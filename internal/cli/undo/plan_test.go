@@ -101,8 +101,9 @@ func TestPlan(t *testing.T) {
 
 // planInPage turns pairs of states into the JSON of a Plan each.
 const planInPage = `
-import { above } from './undo/past.js';
-import { planOf } from './undo/plan.js';
+globalThis.document = { querySelector: () => null }; // api.js reads the marks in index.html
+const { above } = await import('./undo/past.js');
+const { planOf } = await import('./undo/plan.js');
 const snapshot = (s) => ({
   nodes: s.Nodes, shares: s.Shares, expires: (key) => [key, ...above(key)].some((k) => s.Timed[k]),
 });
