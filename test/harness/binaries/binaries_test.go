@@ -15,7 +15,9 @@ func TestBinariesBuild(t *testing.T) {
 	check := func(name, version string, build func(testing.TB) string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			out, err := exec.Command(build(t), "--version").CombinedOutput()
+			cmd := exec.Command(build(t), "--version")
+			cmd.Env = []string{"PANDO_FAULTS={}"} // the server with faults does not start without it
+			out, err := cmd.CombinedOutput()
 			if err != nil || !strings.Contains(string(out), "Pando Version: "+version) {
 				t.Errorf("%v:\n%s", err, out)
 			}
