@@ -73,6 +73,7 @@ tested-binary:
 endif
 
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
+# The tests of the harness and of the benchmarks belong to test-long.
 # The slowest packages start first. GOGC saves the test processes a sixth of their CPU time, and does not reach the servers.
 .PHONY: test
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
@@ -103,15 +104,13 @@ test-all: ## all that CI runs, and test-long, test-release and test-mutants
 	@test/harness/steps.sh test-long lint test-race test-simulation $(RELEASE_SUITES:%=test-%) test-mutants
 
 # With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
-.PHONY: lint
+.PHONY: lint lint-js
 lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, too; and lint-js
 	GOFLAGS='$(GOFLAGS) -tags=long' go vet ./...
 	GOFLAGS='$(GOFLAGS) -tags=long,faults' go vet ./server ./internal/host
 	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
 	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long,faults ./server ./internal/host
 	@unformatted=$$(gofmt -l . | grep -v /node_modules/); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
-
-.PHONY: lint-js
 lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both with npm
 	@test/harness/jslint/lint.sh
 
@@ -148,11 +147,9 @@ test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED
 test-mutants: ## plants the bugs of test/mutants (or those that match MUTANTS) one at a time, and fails if a suite misses one
 	@go run ./test/mutants '$(MUTANTS)'
 
-.PHONY: test-deployed
+.PHONY: test-deployed test-clients
 test-deployed: ## the manual on three containers with systemd, Debian's etcd and the .deb; needs root
 	@test/harness/install/with.sh "the manual on real machines" $(LONG) -parallel 3 ./test/program/deployed
-
-.PHONY: test-clients
 test-clients: tested-binary ## programs with real client libraries
 	@test/harness/install/with.sh "tests with real clients" $(LONG) ./test/clients/...
 

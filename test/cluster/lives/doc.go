@@ -8,7 +8,7 @@
 //
 // A seed repeats the steps, but not their timing. test/README.md lists the variables.
 //
-//	lives_test.go    the tests, and the seeds of CI
+//	lives_test.go    the tests, and their seeds
 //	plan_test.go     the table of steps, and how a seed chooses among them
 //	life_test.go     a running life: its processes, and how it waits
 //	model_test.go    what the cluster has to hold
