@@ -214,8 +214,8 @@ func (n *Node) healthy() bool {
 // election timeouts without room on its disk, or if it sees no leader in its first three timeouts.
 func (n *Node) Ready() <-chan struct{} { return n.ready }
 
-// Replayed is closed once the member has applied all that it can without the others. For a lone
-// voter that is when Ready is closed.
+// Replayed is closed once the member has applied all that it can without the others. It is always
+// closed before Ready, and on a lone voter immediately before.
 func (n *Node) Replayed() <-chan struct{} { return n.replayed }
 
 // Status is the latest status.

@@ -68,6 +68,11 @@ func (r *rig) ready() *rig {
 	case <-time.After(patience):
 		r.t.Fatalf("the node is not ready; status %+v", r.node.Status())
 	}
+	select {
+	case <-r.node.Replayed():
+	default:
+		r.t.Fatal("Ready was closed before Replayed")
+	}
 	return r
 }
 

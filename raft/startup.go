@@ -56,14 +56,14 @@ func (l *loop) checkReady() {
 	if !s.replayed {
 		s.ownState = l.replayTo > 0 && l.caughtUpBefore()
 	}
-	if l.caughtUp() || l.showsOwnState() {
-		s.ready = true
-		close(l.n.ready)
-	}
+	s.ready = l.caughtUp() || l.showsOwnState()
 	if !s.replayed && (s.ready || !l.election.leadsAlone()) {
 		s.replayed = true
 		close(l.n.replayed)
 		l.failIfUnfit()
+	}
+	if s.ready {
+		close(l.n.ready)
 	}
 }
 
