@@ -78,6 +78,9 @@ func (l *Lookout) Listen(ctx context.Context, limit time.Duration) {
 	if l.listensFirst() && l.member.Alone() { // the earlier cluster's leader may have come before the first election
 		wait.Sleep(ctx, min(listenTime, limit))
 	}
+	if ctx.Err() != nil { // Run may still be receiving, but this server will not serve
+		return
+	}
 	select {
 	case l.listened <- struct{}{}:
 		l.start.Mark.Serving()
