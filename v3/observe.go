@@ -132,7 +132,7 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 	if err != nil && !anonymousProbe {
 		o.callers.recordRefusal(timed.client, info.FullMethod, request, err)
 	}
-	if err != nil && !probe && !expectsDenial(ctx, request, err) {
+	if err != nil && !probe && !expectsRefusal(ctx, request, err) {
 		o.callers.logRefusal(timed.client, info.FullMethod, request, err)
 	}
 	if o.slow.Is(took) && strings.HasPrefix(info.FullMethod, ownServices) {
@@ -221,12 +221,16 @@ func hasProbeMark(ctx context.Context) bool {
 	return metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
 }
 
-// expectsDenial reports whether err is a lack of rights that does not fail the client's command.
-// `etcdctl endpoint health` takes it for success, and Pando's client then sends a narrower request.
-func expectsDenial(ctx context.Context, request any, err error) bool {
+// expectsRefusal reports whether err is a refusal that does not fail the client's command.
+// `etcdctl endpoint health` takes a denial for success. Pando's client then sends a narrower request,
+// and the page shows which of a key's earlier values are no longer kept.
+func expectsRefusal(ctx context.Context, request any, err error) bool {
 	r, ok := request.(*pb.RangeRequest)
 	isHealthCheck := ok && string(r.Key) == "health" && len(r.RangeEnd) == 0
-	return errors.Is(err, rpctypes.ErrGRPCPermissionDenied) && (isHealthCheck || hasProbeMark(ctx))
+	if errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+		return isHealthCheck || hasProbeMark(ctx)
+	}
+	return errors.Is(err, rpctypes.ErrGRPCCompacted) && hasProbeMark(ctx)
 }
 
 // slowCall says where the time of a call went.

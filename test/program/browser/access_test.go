@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -51,4 +52,14 @@ func TestKeysOnALease(t *testing.T) {
 	}
 	enablePasswords3(t, s.Endpoint)
 	walk(t, "lease.js", s.Endpoint)
+	expectNoWarning(t, s, "permission denied")
+}
+
+// expectNoWarning stops the server, so that its log is complete.
+func expectNoWarning(t *testing.T, s *server.Server, text string) {
+	t.Helper()
+	must.Succeed(t, s.Stop())
+	if strings.Contains(s.Log(), text) {
+		t.Errorf("the page has left the warning %q", text)
+	}
 }

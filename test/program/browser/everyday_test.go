@@ -18,6 +18,7 @@ func TestEveryday(t *testing.T) {
 			t.Parallel()
 			s, _ := start(t, "--event-history", "1000")
 			walk(t, "everyday.js", s.Endpoint, api)
+			expectNoWarning(t, s, "required revision has been compacted")
 		})
 	}
 }

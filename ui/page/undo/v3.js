@@ -1,6 +1,6 @@
 // Undo for the v3 API. v2.js describes the exported functions.
 import { forURL } from '../escapes.js';
-import { ask, decode, nodeOf, request, session, transact } from '../v3/api.js';
+import { decode, nodeOf, probe, request, session, transact } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
 import { checkSize } from './limits.js';
 import { moment, pathInV2, shares, tooLongAgo, treeAt } from './past.js';
@@ -16,7 +16,7 @@ async function keysAt({ key, prefix }, revision, signal) {
     checkSize({ keys: Number(count), bytes });
   };
   /** @type {RangeAnswer} */
-  const { header, kvs = [] } = await (prefix ? readAll(key, revision, check) : ask('kv/range', { key: btoa(key), revision }))
+  const { header, kvs = [] } = await (prefix ? readAll(key, revision, check) : probe('kv/range', { key: btoa(key), revision }))
     .catch((error) => { throw /compacted/.test(error.message) ? tooLongAgo(`revision ${revision} has been compacted`) : error; });
   const nodes = kvs.map(nodeOf);
   const leased = new Set(nodes.filter((node) => node.lease).map((node) => node.key));

@@ -40,9 +40,9 @@ class Refusal extends ApiError {
 const refusal = (status, { message = '', error = message }, code = 0) => (
   new Refusal(status, { message: error, errorCode: code }));
 
-/** @param {string} path @param {string} body @param {AbortSignal} [signal] */
-async function post(path, body, signal) {
-  const options = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body, signal };
+/** @param {string} path @param {string} body @param {{signal?: AbortSignal, headers?: object}} [options] */
+async function post(path, body, { signal, headers } = {}) {
+  const options = { method: 'POST', headers: { ...headers, 'Content-Type': 'application/json' }, body, signal };
   try {
     return await requestAs('/v3/' + path, options, path === 'auth/authenticate' ? '' : token);
   } catch (error) {
@@ -50,8 +50,13 @@ async function post(path, body, signal) {
   }
 }
 
+/** @param {string} path @param {object} body @param {object} [headers] */
+export const ask = async (path, body, headers) => (await post(path, JSON.stringify(body), { headers })).json();
+
+// probe is ask for a request that may lack a right, or name a compacted revision, by no fault of the
+// user. The server does not warn of those refusals.
 /** @param {string} path @param {object} body */
-export const ask = async (path, body) => (await post(path, JSON.stringify(body))).json();
+export const probe = (path, body) => ask(path, body, { 'Grpc-Metadata-Pando-Probe': 'true' });
 
 // transact sends a transaction that writes.
 /** @param {object} txn */
@@ -286,7 +291,7 @@ export async function* watch({ tree, signal, begun }) {
   tree.fresh = false;
   const response = await post('watch', tree.roots.map(({ key }) => JSON.stringify({
     create_request: { ...rangeOf(key), start_revision: tree.index + 1, progress_notify: true },
-  })).join(''), signal);
+  })).join(''), { signal });
   for await (const { error, result } of lines(response)) {
     if (error) throw refusal(error.http_code, error);
     if (result.compact_revision) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);

@@ -3,7 +3,7 @@ import { html, useEffect, useState } from 'preact';
 import { Dialog } from '../dialogs.js';
 import { readable } from '../escapes.js';
 import { keyCount } from '../text.js';
-import { ask } from './api.js';
+import { probe } from './api.js';
 import { link } from './names.js';
 
 const maxShown = 50;
@@ -11,7 +11,7 @@ const maxShown = 50;
 /** @type {(id: string) => Promise<{text: string, keys?: string[]}>} */
 async function keysOf(id) {
   try {
-    const { TTL, keys = [] } = await ask('lease/timetolive', { ID: id, keys: true });
+    const { TTL, keys = [] } = await probe('lease/timetolive', { ID: id, keys: true });
     if (TTL < 0) return { text: 'This lease has ended.' };
     const more = keys.length > maxShown ? ` These are the first ${maxShown}.` : '';
     return { text: `${keyCount(keys.length)} will expire with this lease.${more}`, keys: keys.map(atob).sort() };
