@@ -16,13 +16,13 @@ BUILD_FLAGS := -buildvcs=false "-toolexec=env GOGC=400"
 
 # `make test` compiles as `go run .` and `go test` do, and so shares their cache. All other targets compile as a release does,
 # without the debug information that would only be stripped again. `make test STATIC=yes` shares the cache of those targets.
-ifneq ($(MAKECMDGOALS),test)
-STATIC ?= yes
-endif
+STATIC ?= $(if $(filter-out test,$(or $(MAKECMDGOALS),build)),yes)
 ifeq ($(STATIC),yes)
 export STATIC
 export CGO_ENABLED := 0
 BUILD_FLAGS += -trimpath -gcflags=all=-dwarf=false
+else # The server imports none of these large packages, and they compile sooner without inlining and debug information.
+BUILD_FLAGS += $(foreach p,pando/test github.com/getkin github.com/santhosh-tekuri go.yaml.in/yaml/v4 go/types,"-gcflags=$p/...=-l -dwarf=false")
 endif
 export GOFLAGS := $(strip $(BUILD_FLAGS) $(subst $(BUILD_FLAGS),,$(GOFLAGS)))
 
