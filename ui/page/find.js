@@ -4,14 +4,21 @@ import { codes, permits } from './api.js';
 /** @param {Names} names @param {Root} root */
 const pathOf = (names, { key, kind }) => names.title(kind === 'dir' ? names.inside(key) : key);
 
+/** @param {Api} api @param {string} key */
+async function isReadable(api, key) {
+  if (permits(api.session.grants, key)) return true;
+  return import('./access/session.js').then(({ isReadableNow }) => isReadableNow(api, key)).catch(() => false);
+}
+
 // addressOf returns the address of the key that a text names, or else that of a search. A missing key
 // that begins with a slash has its own page, which searches too.
 /** @param {Api} api @param {string} text */
-async function addressOf({ names, look, session }, text) {
+async function addressOf(api, text) {
+  const { names, look, session } = api;
   const key = names.fromText(text);
   const root = session.roots.find((one) => [text, text + '/'].includes(pathOf(names, one)));
   if (root) return names.link(root.key);
-  const opens = names.isPath(text) && permits(session.grants, key)
+  const opens = names.isPath(text) && await isReadable(api, key)
     && await look(key).catch((error) => error.code === codes.notFound && text.startsWith('/'));
   return opens ? names.link(key) : names.searchLink(text);
 }

@@ -40,7 +40,7 @@ function useTree({ api, at, begun }, setNote, setAsking) {
 
   /** @param {Session} next */
   async function begin(next, fresh = new api.Tree(next.roots, changed)) {
-    await fresh.begin(at.key);
+    await fresh.begin(next.barred ? undefined : at.key);
     Object.assign(session, next);
     const stranger = next.barred || needsName(next, fresh, at);
     if (stranger && !at.access) setAsking({ sign: whoAreYou, onArrival: true });
@@ -65,8 +65,25 @@ function useTree({ api, at, begun }, setNote, setAsking) {
     if (!error.denied) return setNote(error.message);
     renewal.current ??= recheck(error).catch(({ denied, message }) => {
       const why = session.user ? 'The server does not know you any more.' : whoAreYou;
-      setAsking({ sign: denied ? why : message });
+      // A guest's directory can be refused because it is shared. The others still open.
+      const onArrival = denied && !tree.begun && !tree.roots.length;
+      setAsking({ sign: denied ? why : message, onArrival });
+      if (onArrival) tree.begin();
     }).finally(() => { renewal.current = null; });
+  }
+
+  // include adds a readable key to the tree, so that the watch and the search cover it.
+  /** @param {string} key */
+  async function include(key) {
+    const { roots, grants } = session;
+    if (!permits(grants, key)) return;
+    const { rootsWith } = await import('./access/session.js');
+    const wider = new api.Tree(await rootsWith(api, tree.roots, key), changed);
+    await wider.begin(key);
+    if (session.roots !== roots) return; // the user or the rights have changed meanwhile
+    session.roots = wider.roots;
+    wider.unsaved = tree.unsaved;
+    setTree(wider);
   }
 
   useLayoutEffect(() => { // which does not wait for the browser to draw the page without keys
@@ -102,7 +119,7 @@ function useTree({ api, at, begun }, setNote, setAsking) {
     }
     setAsking(null);
   }
-  return { tree, failed, enter };
+  return { tree, failed, include, enter };
 }
 
 // Keys is the page for the keys of one API: their tree, what is at the place that the address says, and the dialogs. It calls
@@ -114,24 +131,28 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
   const [note, setNote] = useState('');
   const [removal, setRemoval] = useState(/** @type {Removal | null} */ (null));
   const [shares, setShares] = useState(/** @type {string[]} */ ([]));
-  const { tree, failed, enter } = useTree({ api, at, begun }, setNote, setAsking);
+  const { tree, failed, include, enter } = useTree({ api, at, begun }, setNote, setAsking);
   const { names, session, session: { user } } = api;
   /** @param {string} key */
   const go = (key) => { location.hash = names.link(key); };
 
+  // No key is read before the rights are known, or while a stranger is asked to sign in.
+  const mayRead = (tree.whole || tree.begun) && !asking?.onArrival;
+  const outside = mayRead && at.key && !rootOf(tree, at.key) && !tree.rootsBelow(at.key) ? at.key : '';
+  useEffect(() => {
+    if (outside) include(outside).catch(() => {}); // the view of the key says what is wrong
+  }, [at.key, mayRead, session.login]);
   useEffect(() => setNote(''), [at.key]);
   useEffect(() => {
-    if (!tree.begun || !at.key || at.key === names.top) return;
+    if (!tree.begun || !mayRead || !at.key || at.key === names.top) return;
     tree.reveal(at.key).catch((error) => { if (error.code !== api.codes.notFound) failed(error); });
-  }, [tree, tree.begun, at.key]);
+  }, [tree, tree.begun, mayRead, at.key]);
   const view = (at.cluster && 'Cluster') || (at.access && 'Access');
   const atStart = !view && !at.search && !at.key;
   const shown = atStart && tree.begun ? names.top : at.key;
   const title = view || at.search || (at.key && names.title(at.key));
   useEffect(() => { document.title = title ? `${title} – Pando` : 'Pando'; }, [title]);
-  // No key is read before the rights are known, or while a stranger is asked to sign in.
-  const mayRead = tree.whole || (tree.begun && !asking?.onArrival);
-  const follows = tree.begun && tree.roots.length > 0 && !session.barred;
+  const follows = tree.begun && tree.roots.length > 0 && !(session.barred && tree.whole);
 
   /** @type {DetailProps['make']} */
   const make = (dir, within, missing) => setAsking({ dir, within, missing });
@@ -155,8 +176,8 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
     <${View} of="Look" closely=${!!at.cluster || asking?.sign === ''} cluster=${cluster} looked=${looked} />
     ${session.known && html`
       <${View} of="ListShares" key=${'shares of ' + user} api=${api} now=${cluster.now} found=${setShares} />`}
-    <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${follows && live} canWrite=${canWrite}
-      at=${at} signIn=${() => setAsking({ sign: '' })} />
+    <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${follows && !outside && live}
+      canWrite=${canWrite} at=${at} signIn=${() => setAsking({ sign: '' })} />
     ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
     ${removal && html`<${View} of="Removed" key=${removal.index} api=${api} ...${removal} close=${() => setRemoval(null)} />`}
     ${asking?.sign !== undefined && html`

@@ -42,7 +42,7 @@ function useHits({ api, text, values, hidden }, most) {
     const show = (done, error) => ended || setResult(
       { hits: found.slice(0, most), values: inValues, more: found.length > most, done, error });
     async function scan() {
-      if (barred || !roots.length) throw new ApiError(401, { message: note });
+      if (!roots.length || (barred && roots[0].key === api.names.top)) throw new ApiError(401, { message: note });
       for (const root of roots) {
         try {
           for await (const nodes of hitsIn(api, root, text, { most: most + 1, values: inValues, hidden })) {

@@ -45,6 +45,16 @@ async function become(user, name) {
   await user.signIn(name, 'p');
 }
 
+// followsKey checks that the open key is in the tree, and is live.
+/** @param {User} user @param {string} key */
+async function followsKey(user, key) {
+  await entry(user, key).waitFor();
+  await user.admin.remove(key);
+  await user.sees('This key was removed.');
+  await user.admin.put(key);
+  await entry(user, key).waitFor();
+}
+
 /** @param {User} user @param {(typeof cases)[number]} role */
 async function findsKeys(user, { key, beyond, fresh, ...tops }) {
   const { page, api, admin, find, sees, hasTop } = user;
@@ -60,10 +70,7 @@ async function findsKeys(user, { key, beyond, fresh, ...tops }) {
   await entry(user, key).click();
   await user.value.click();
   if (api === 'v2') await sees('You may read this key, but not change it.');
-  await admin.remove(key);
-  await sees('This key was removed.');
-  await admin.put(key);
-  await entry(user, key).waitFor();
+  await followsKey(user, key);
   if (!beyond) return;
   await admin.put(beyond);
   if (api === 'v3') await entry(user, beyond).click();
@@ -72,6 +79,7 @@ async function findsKeys(user, { key, beyond, fresh, ...tops }) {
     await find(beyond);
   }
   await showsValue(user, beyond);
+  await followsKey(user, beyond);
 }
 
 /** @param {User} user */
@@ -146,6 +154,7 @@ async function oddRoles(user) {
   else {
     await showsValue(user, '/cfg/one');
     await sees('You may read all keys from /cfg/a up to, but not including, /cfg/p.');
+    await followsKey(user, '/cfg/one');
   }
   await view(user, 'Access');
   const [, [name, read]] = await rolesShown(user);
@@ -186,9 +195,30 @@ async function seesRoles(user) {
   await sees('Roles 101 to 150 of 1008');
 }
 
+// The top of the tree has no room for all directories, and the user gains one more.
+/** @param {User} user */
+async function manyDirectories(user) {
+  const { page, admin, find, sees } = user;
+  const dirs = Array.from({ length: 110 }, (_, i) => `/company/production/eu-west-1/services/payment-${100 + i}/config/`);
+  await admin.addRole('many', dirs.map((dir) => dir + '*'));
+  await admin.addUser('many', ['many']);
+  let longestURL = 0;
+  page.on('request', (r) => { longestURL = Math.max(longestURL, r.url().length); });
+  await become(user, 'many');
+  await sees('The tree cannot list them all.');
+  await admin.grant('many', '/other/*');
+  for (const key of [dirs.at(-1) + 'k', '/other/y']) {
+    await admin.put(key);
+    await find(key);
+    await showsValue(user, key);
+    await followsKey(user, key);
+  }
+  assert.ok(longestURL < 8000, `nginx would refuse a URL of ${longestURL} bytes`);
+}
+
 /** @param {User} user */
 async function wrongPassword({ page, dialog, click }) {
-  await click('root');
+  await click('many');
   await dialog.getByLabel('Name').fill('all');
   await dialog.getByLabel('Password').fill('wrong');
   await page.keyboard.press('Enter');
@@ -201,6 +231,10 @@ async function guest(user) {
   const { admin, dialog, click, sees, hasTop, refused } = user;
   refused.length = 0;
   await admin.addRole('guest', ['/*', '/other/*']);
+  await admin.put('/shared/k');
+  await arrive(user, '/shared/k');
+  await user.signIn('all', 'p');
+  await showsValue(user, '/shared/k');
   await arrive(user);
   await click('Cancel');
   await sees('Shared directories need a sign-in.');
@@ -227,6 +261,13 @@ async function guest(user) {
   await click('Cancel');
   await entry(user, '/other/y').click();
   await showsValue(user, '/other/y');
+
+  // A shared directory among the guest's does not keep the visitor from the others.
+  await admin.grant('guest', '/shared/*');
+  await arrive(user, '/other/y');
+  await click('Cancel');
+  await showsValue(user, '/other/y');
+  await followsKey(user, '/other/y');
 }
 
 // During an upgrade, a load balancer may pass the page's question to a member that lacks the route.
@@ -237,6 +278,8 @@ async function olderMember(user) {
   await user.dialog.getByLabel('Only these directories').fill('/app/*');
   await user.signIn('app', 'p');
   await user.hasTop(['/app']);
+  await view(user, 'Access');
+  await user.sees('this member runs a release before 1.8.0.');
 }
 
 journey({}, async (page, url, api) => {
@@ -244,6 +287,6 @@ journey({}, async (page, url, api) => {
   /** @type {User} */
   const user = { ...userOf(page, url), api, admin: api === 'v2' ? adminOfV2(url) : await adminOfV3(url), refused: [] };
   page.on('response', (r) => [400, 401, 403].includes(r.status()) && user.refused.push(`${r.url()} ${r.request().postData()}`));
-  const parts = [eachRole, leavesNoRefusal, losesADirectory, oddRoles, seesRoles, wrongPassword];
+  const parts = [eachRole, leavesNoRefusal, losesADirectory, oddRoles, seesRoles, manyDirectories, wrongPassword];
   for (const part of api === 'v2' ? [...parts, guest, olderMember] : parts) await part(user);
 });

@@ -16,6 +16,7 @@ async function asRoot(url, method, path, body) {
  * @property {(key: string) => Promise<unknown>} remove
  * @property {(role: string, patterns: string[]) => Promise<unknown>} addRole
  * @property {(user: string, roles: string[]) => Promise<unknown>} addUser
+ * @property {(role: string, pattern: string) => Promise<unknown>} grant
  * @property {(role: string, pattern: string) => Promise<unknown>} revoke
  */
 
@@ -28,6 +29,7 @@ function adminOfV2(url) {
     remove: (key) => asRoot(url, 'DELETE', `keys${key}?recursive=true`),
     addRole: (role, read) => change('roles/' + role, { role, permissions: { kv: { read } } }),
     addUser: (user, roles) => change('users/' + user, { user, password: 'p', roles }),
+    grant: (role, pattern) => change('roles/' + role, { role, grant: { kv: { read: [pattern] } } }),
     revoke: (role, pattern) => change('roles/' + role, { role, revoke: { kv: { read: [pattern] } } }),
   };
 }
@@ -56,6 +58,7 @@ async function adminOfV3(url) {
       await ask('auth/user/add', { name: user, password: 'p' });
       for (const role of roles) await ask('auth/user/grant', { user, role });
     },
+    grant: (name, pattern) => ask('auth/role/grant', { name, perm: rangeOf(pattern) }),
     revoke: (role, pattern) => ask('auth/role/revoke', { role, ...rangeOf(pattern) }),
   };
 }

@@ -1,23 +1,50 @@
 // Finds out who the user is, and where their tree begins. Rights only spare the page requests that
 // would be refused and recorded. The server still decides about each request.
-import { everything, guards, holder, openSession, rootOf } from '../api.js';
+import { everything, guards, holder, openSession, permits, rootOf } from '../api.js';
 import { inWords } from './words.js';
 
-const maxRoots = 100; // each takes a request, and a part of the watch's URL
+const maxRoots = 100; // each takes a request
+const maxRootsInURL = 6000; // bytes of their names in v2's watch; nginx allows 8 KB for the whole URL
 const widestFirst = ['dir', 'stem', 'key'];
 
-// rootsFor drops the entries that another entry covers.
-/** @param {Names} names @param {Access} access @param {Grant[]} grants */
-function rootsFor(names, access, grants) {
+/** @param {Root[]} roots */
+const fit = (roots) => (
+  roots.length <= maxRoots && encodeURIComponent(roots.map(({ key }) => key).join('/')).length <= maxRootsInURL);
+
+// topOf chooses the top of the tree. It drops the entries that another entry covers, and the last ones
+// if there are too many.
+/** @param {Names} names @param {Root[]} all */
+function topOf(names, all) {
   /** @type {Root[]} */
   let roots = [];
-  const all = grants.flatMap((grant) => access.rootFor(grant) ?? []);
-  all.sort((a, b) => widestFirst.indexOf(a.kind) - widestFirst.indexOf(b.kind));
   for (const root of all) {
     if (rootOf({ names, roots }, root.key)) continue;
-    roots = [...roots.filter(({ key }) => !rootOf({ names, roots: [root] }, key)), root].slice(0, maxRoots);
+    const more = [...roots.filter(({ key }) => !rootOf({ names, roots: [root] }, key)), root];
+    if (fit(more)) roots = more;
   }
   return roots.sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+/** @param {Access} access @param {Grant[]} grants */
+const rootsFor = (access, grants) => grants.flatMap((grant) => access.rootFor(grant) ?? [])
+  .sort((a, b) => widestFirst.indexOf(a.kind) - widestFirst.indexOf(b.kind));
+
+// rootsWith adds an entry for a readable key that the tree lacks.
+/** @param {Api} api @param {Root[]} roots @param {string} key */
+export async function rootsWith(api, roots, key) {
+  const { names, session: { barred, grants } } = api;
+  const granted = barred ? [] : rootsFor(await api.loadAccess(), grants);
+  const root = rootOf({ names, roots: granted }, key) ?? { key, kind: (await api.look(key)).dir ? 'dir' : 'key' };
+  return topOf(names, [root, ...roots]);
+}
+
+// isReadableNow reads the roles again, because the user may have gained a right since the sign-in.
+/** @param {Api} api @param {string} key */
+export async function isReadableNow(api, key) {
+  const { session, session: { login } } = api;
+  const { grants } = await sessionOf(api, login);
+  if (session.login === login) session.grants = grants;
+  return permits(session.grants, key);
 }
 
 // omissions says what the user may read besides the tree.
@@ -60,7 +87,7 @@ export async function sessionOf(api, login) {
   // The role guest, which comes with every certificate, could get the whole watch refused.
   const usable = sharesNeedLogin && caller.user && !login.name ? roles.filter((role) => !role.guest) : roles;
   const grants = enabled ? usable.flatMap((role) => role.read) : [everything];
-  const roots = rootsFor(api.names, access, grants);
+  const roots = topOf(api.names, rootsFor(access, grants));
 
   // A name or a certificate that this API does not know may belong to the other API's root.
   const mayBeOtherRoot = !caller.user && !!(login.name || await holder());
@@ -69,7 +96,7 @@ export async function sessionOf(api, login) {
   const barred = sharesNeedLogin && !hasLogin && roots[0]?.key === api.names.top;
 
   let note = omissions(api, access, grants, roots);
-  if (barred) note = 'Shared directories need a sign-in. Without it, the page cannot search or follow changes.';
+  if (barred) note = 'Shared directories need a sign-in. Without it, the page cannot search or follow all keys.';
   else if (!grants.length && !user) note = 'Sign in to see the keys.';
   else if (!grants.length) note = `${user} has no role that may read keys. Ask root for one.`;
   return {

@@ -61,7 +61,8 @@ export function AccessView({ api, both }) {
 
 /** @param {{error?: Failure}} props */
 const Pending = ({ error }) => (error
-  ? html`<p class="bad" role="alert">The roles and users cannot be read: ${visible(error.message)}</p>`
+  ? html`<p class="bad" role="alert">The roles and users cannot be read: ${
+    error.status === 404 ? 'this member runs a release before 1.8.0.' : visible(error.message)}</p>`
   : html`<p class="dim" role="status">Loading…</p>`);
 
 /** @param {{api: Api} & Awaited<ReturnType<typeof survey>>} props */
