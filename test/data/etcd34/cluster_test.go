@@ -94,6 +94,7 @@ func killWhileStarting(t *testing.T, c *cluster.Cluster, random *rand.Rand) {
 			m.Become(cluster.At(t, ""))
 			m.Launch()
 		}
+		c.Members()[0].Process().AwaitStageOfStart(t, random)
 		for _, i := range random.Perm(len(c.Members())) {
 			timing.Hold(time.Duration(random.Int64N(int64(80 * time.Millisecond))))
 			c.Members()[i].Kill()

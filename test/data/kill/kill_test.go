@@ -60,7 +60,8 @@ func TestKill(t *testing.T) {
 		r.client.Close()
 		if random.IntN(4) == 0 { // once more while it starts
 			young := server.Launch(t, options)
-			timing.Hold(time.Duration(random.Int64N(int64(40 * time.Millisecond))))
+			young.AwaitStageOfStart(t, random)
+			timing.Hold(time.Duration(random.Int64N(int64(10 * time.Millisecond))))
 			young.Kill()
 		}
 		s = server.Start(t, options)

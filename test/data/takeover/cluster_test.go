@@ -121,6 +121,7 @@ func TestClusterOf238IsKilledWhileItStarts(t *testing.T) {
 		for _, m := range members {
 			m.launch(t)
 		}
+		members[0].AwaitStageOfStart(t, random)
 		for _, i := range random.Perm(len(members))[:1+random.IntN(len(members))] {
 			timing.Hold(time.Duration(random.Int64N(int64(500 * time.Millisecond))))
 			members[i].Kill()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
@@ -104,6 +105,14 @@ func (s *Server) AwaitLog(t testing.TB, texts ...string) {
 		}
 		return nil
 	})
+}
+
+// AwaitStageOfStart waits until a server has reached a random stage of its start. A random delay alone
+// would reach only the first stage on a busy machine. The last stage needs a majority of the members.
+func (s *Server) AwaitStageOfStart(t testing.TB, random *rand.Rand) {
+	t.Helper()
+	stages := []string{"starting Pando", "this is member", "is the leader"}
+	s.AwaitLog(t, stages[random.IntN(len(stages))])
 }
 
 // Exits waits for a process that ends by itself, with that code, and has to have written all of the texts.
