@@ -2,7 +2,7 @@
 // passwords, and a directory is shared.
 const assert = require('node:assert/strict');
 const { adminOfV2, adminOfV3, asRoot } = require('./admin.js');
-const { journey, leave, scene } = require('./page.js');
+const { ask3, journey, leave, scene } = require('./page.js');
 const { userOf } = require('./past.js');
 
 /**
@@ -270,6 +270,20 @@ async function guest(user) {
   await followsKey(user, '/other/y');
 }
 
+// Only v2 has passwords. They protect the share, so a visitor cannot list all keys of v3.
+/** @param {User} user */
+async function visitor(user) {
+  const { url, click, find } = user;
+  const { token } = await ask3(url, 'auth/authenticate', { name: 'root', password: 'r' });
+  await ask3(url, 'auth/disable', {}, token);
+  await arrive(user);
+  await click('Cancel');
+  await find('/app/');
+  await entry(user, '/app/x').click();
+  await showsValue(user, '/app/x');
+  await followsKey(user, '/app/x');
+}
+
 // During an upgrade, a load balancer may pass the page's question to a member that lacks the route.
 /** @param {User} user */
 async function olderMember(user) {
@@ -288,5 +302,5 @@ journey({}, async (page, url, api) => {
   const user = { ...userOf(page, url), api, admin: api === 'v2' ? adminOfV2(url) : await adminOfV3(url), refused: [] };
   page.on('response', (r) => [400, 401, 403].includes(r.status()) && user.refused.push(`${r.url()} ${r.request().postData()}`));
   const parts = [eachRole, leavesNoRefusal, losesADirectory, oddRoles, seesRoles, manyDirectories, wrongPassword];
-  for (const part of api === 'v2' ? [...parts, guest, olderMember] : parts) await part(user);
+  for (const part of api === 'v2' ? [...parts, guest, olderMember] : [...parts, visitor]) await part(user);
 });

@@ -29,12 +29,18 @@ function topOf(names, all) {
 const rootsFor = (access, grants) => grants.flatMap((grant) => access.rootFor(grant) ?? [])
   .sort((a, b) => widestFirst.indexOf(a.kind) - widestFirst.indexOf(b.kind));
 
+/** @type {(api: Api, key: string) => Promise<Root>} */
+async function rootAt(api, key) {
+  const { at, dir } = await api.look(key);
+  return { key: at ?? key, kind: at || dir ? 'dir' : 'key' };
+}
+
 // rootsWith adds an entry for a readable key that the tree lacks.
 /** @param {Api} api @param {Root[]} roots @param {string} key */
 export async function rootsWith(api, roots, key) {
   const { names, session: { barred, grants } } = api;
   const granted = barred ? [] : rootsFor(await api.loadAccess(), grants);
-  const root = rootOf({ names, roots: granted }, key) ?? { key, kind: (await api.look(key)).dir ? 'dir' : 'key' };
+  const root = rootOf({ names, roots: granted }, key) ?? await rootAt(api, key);
   return topOf(names, [root, ...roots]);
 }
 
