@@ -130,8 +130,8 @@ compile-ports:
 test-ports: tested-binary compile-ports ## links for macOS and FreeBSD, runs their code on Linux, and runs arm64 under QEMU
 	-@test/harness/install/packages.sh qemu-user strace
 	@PANDO_TEST_PORTS='$(PORTS)' $(LONG) ./test/program/ports
-	@PANDO_TEST_BINARY='$(PORTS)/portable' $(LONG) -p $(JOBS) ./test/conformance ./test/conformance/misc ./test/data/kill ./internal/cli/keycmd
-	@$(TEST) -tags portable ./internal/host/netaddr
+	@PANDO_TEST_BINARY='$(PORTS)/portable' $(TEST) -tags long,full,portable -p $(JOBS) \
+		./test/conformance ./test/conformance/misc ./test/data/kill ./internal/cli/keycmd ./internal/host/netaddr
 
 .PHONY: test-faults
 test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitions, bad disks and wrong clocks under clients of v2, and ten under those of both APIs

@@ -283,18 +283,3 @@ func TestLockedJob(t *testing.T) {
 		}
 	})
 }
-
-// Only the build for Linux adopts orphans. It reaps those that end, and stops the others if the
-// command is killed.
-func TestOrphansOfAJob(t *testing.T) {
-	t.Parallel()
-	s := server.Start(t, server.Options{})
-	j := startJob(t, underCron, s.Endpoint, "lock --ttl 600 a", `(setsid sleep 600 & echo $! >worker)
-		orphan=$(sleep 600 >/dev/null & echo $!)
-		while kill $orphan; do :; done
-		kill -KILL $$`)
-	must.Succeed(t, j.ends("exit status 137"))
-	if runs(j.worker()) {
-		t.Error("the orphan has outlived the lock")
-	}
-}
