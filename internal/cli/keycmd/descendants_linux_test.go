@@ -3,6 +3,7 @@
 package keycmd_test
 
 import (
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
@@ -120,4 +122,14 @@ func TestSecondCtrlCArrives(t *testing.T) {
 		must.Return(t)(j.keyboard.WriteString("\x03"))
 		server.Until(t, "both shells get Ctrl-C", func() bool { return slices.Equal(j.counts(), []int{n, n}) })
 	}
+}
+
+func TestExitStatusAsProcess1(t *testing.T) {
+	need.Test(t, need.Root(), need.Program("unshare"))
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	j := startJob(t, underCron, s.Endpoint, "lock --ttl 600 a", "kill $PPID; exec sleep 600", func(cmd *exec.Cmd) {
+		cmd.Args = slices.Insert(cmd.Args, 1, "unshare", "--pid", "--kill-child", "--mount-proc")
+	})
+	must.Succeed(t, j.ends("exit status 143"))
 }

@@ -2,13 +2,10 @@ package keycmd_test
 
 import (
 	"fmt"
-	"os/exec"
-	"slices"
 	"syscall"
 	"testing"
 
 	"pando/test/harness/must"
-	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -35,14 +32,4 @@ func TestLockedJobGetsEverySignalAndEndsWithPando(t *testing.T) {
 			server.Until(t, "the worker ends", func() bool { return !runs(j.worker()) })
 		})
 	}
-}
-
-func TestExitStatusAsProcess1(t *testing.T) {
-	need.Test(t, need.Root(), need.Program("unshare"))
-	t.Parallel()
-	s := server.Start(t, server.Options{})
-	j := startJob(t, underCron, s.Endpoint, "lock --ttl 600 a", "kill $PPID; exec sleep 600", func(cmd *exec.Cmd) {
-		cmd.Args = slices.Insert(cmd.Args, 1, "unshare", "--pid", "--kill-child", "--mount-proc")
-	})
-	must.Succeed(t, j.ends("exit status 143"))
 }
