@@ -54,6 +54,9 @@ func (t *Transport) Send(ms []*raftpb.Message) {
 		id := m.GetTo()
 		p := t.peers[id]
 		switch {
+		case m.GetType() == raftpb.MsgReadIndex && m.GetFrom() == id:
+			// The member that has asked is now the leader. It would refuse its own question, and
+			// rafthttp would then count that member as disconnected.
 		case p == nil && t.remotes[id] == nil, p != nil && !p.mayGet() && hasEntries(m):
 			t.lost(m)
 		case p != nil && isBatch(m):

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -44,6 +45,22 @@ func TestMessagesArriveWhole(t *testing.T) {
 	}
 	if !receive(t, "the report", a.h.snapshots) {
 		t.Error("a snapshot that went as a message is reported as failed")
+	}
+}
+
+// Member 2 has asked its leader for the read index, and has since become the leader itself. The old
+// leader passes such questions on. A refusal would make the link look broken.
+func TestQuestionIsNotReturnedToItsSender(t *testing.T) {
+	a, b := encrypted(t)
+	await(t, "a connection that keeps the order", func() bool { return a.held.streamTo(2) != nil })
+	question := &raftpb.Message{Type: raftpb.MsgReadIndex.Enum(), From: &b.id, To: &b.id, Entries: []*raftpb.Entry{{}}}
+	const term = 99
+	a.Send([]*raftpb.Message{question, heartbeat(1, 2, term)})
+	await(t, "the next message", func() bool { return receive(t, "a message", b.h.inbox).GetTerm() == term })
+	for _, line := range b.logs.All() {
+		if fields := fmt.Sprint(line.ContextMap()); strings.Contains(fields, "cannot come from") {
+			t.Errorf("%s: %s", line.Message, fields)
+		}
 	}
 }
 
