@@ -12,12 +12,12 @@ import (
 )
 
 // TestEveryTestIsReached: the Makefile runs the tests without a build tag and those with the tag
-// long, so a test with any other tag would never run.
+// long, so a test that needs any other tag would never run.
 func TestEveryTestIsReached(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, group := range s.ast.Comments {
 			tag, ok := strings.CutPrefix(group.List[0].Text, "//go:build ")
-			if s.test && ok && tag != "long" {
+			if s.test && ok && tag != "long" && tag != "!portable" {
 				t.Errorf("%s has the build constraint %q", s.name, tag)
 			}
 		}
