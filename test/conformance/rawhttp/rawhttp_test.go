@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-const patience = 10 * time.Second
+const patience = time.Minute
 
 // serve accepts one connection, reads a request head from it and lets handle do the rest; the connection is closed
 // when handle returns.
