@@ -4,6 +4,16 @@ const assert = require('node:assert/strict');
 const { journey, scene } = require('./page.js');
 const { userOf } = require('./past.js');
 
+// linesRightAfterChoosing chooses a period, and counts the lines before any response can arrive.
+/** @param {import('playwright-core').Locator} recent @param {string} period */
+const linesRightAfterChoosing = (recent, period) => recent.evaluate(async (group, value) => {
+  const select = /** @type {HTMLSelectElement} */ (group.querySelector('select'));
+  select.value = value;
+  select.dispatchEvent(new Event('change'));
+  await Promise.resolve(); // Preact renders in a microtask
+  return group.querySelectorAll('li').length;
+}, period);
+
 journey({}, async (page, url, silent) => {
   const { click, go, signIn } = userOf(page, url);
   const recent = page.getByRole('group', { name: 'Recent warnings' });
@@ -39,7 +49,8 @@ journey({}, async (page, url, silent) => {
   }
   await click('bob');
   await signIn('root', 'r');
-  await recent.getByLabel('Period').selectOption('last 24 hours');
+  await lines.first().waitFor();
+  assert.equal(await linesRightAfterChoosing(recent, '24h'), 0, 'the lines of the earlier period are still shown');
   await lines.getByText(/Warning:\s+a request was refused: Method Not Allowed\s+\(\d+ times\).*user=\(several\)/).waitFor();
   assert.equal(await lines.count(), 20);
   assert.doesNotMatch(await lines.filter({ hasText: `${silent} has stopped` }).first().innerText(), /Warning/);

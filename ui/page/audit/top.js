@@ -1,5 +1,5 @@
 // The route /v2/top, which has the busiest clients and the recent warnings.
-import { useEffect, useState } from 'preact';
+import { useLayoutEffect, useState } from 'preact';
 import { askAsRoot } from './common.js';
 
 /** @typedef {{clients?: Load[] | null, recent?: Warning[], gaps?: Gap[], error?: Failure}} Top */
@@ -9,7 +9,8 @@ import { askAsRoot } from './common.js';
 /** @param {Api} api @param {string} user @param {number} pause ms between an answer and the next question */
 export function useTop(api, user, pause, query = '') {
   const [top, setTop] = useState(/** @type {Top | null} */ (null));
-  useEffect(() => {
+  useLayoutEffect(() => { // at once, so that the answer to another question is never shown
+    setTop(null);
     const abort = new AbortController();
     const { signal } = abort;
     let timer = 0;
@@ -21,7 +22,6 @@ export function useTop(api, user, pause, query = '') {
       if (answer) setTop(answer);
       if (!answer || !answer.error?.denied && answer.error?.status !== 404) timer = setTimeout(ask, pause);
     }
-    setTop(null);
     ask();
     return () => {
       abort.abort();
