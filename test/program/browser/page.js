@@ -32,6 +32,18 @@ function launch() {
 const keepClicks = (page) => page.addInitScript(() => globalThis.addEventListener(
   'pointerdown', (event) => /** @type {Element} */ (event.target).setPointerCapture(event.pointerId), true));
 
+// delayAtRandom delays some of the page's requests, responses and effects by up to so many
+// milliseconds. That brings out the races that otherwise need a busy machine.
+/** @param {Page} page @param {number} most */
+const delayAtRandom = (page, most) => page.addInitScript((ms) => {
+  const { fetch: send, setTimeout: later } = globalThis;
+  const delay = () => (Math.random() < 0.3 ? Math.random() * ms : 0);
+  const pause = () => new Promise((resolve) => { later(resolve, delay()); });
+  globalThis.fetch = (...request) => pause().then(() => send(...request)).finally(pause);
+  // Preact runs its effects from a timer without a time.
+  Object.assign(globalThis, { setTimeout: (/** @type {() => void} */ run, time = delay()) => later(run, time) });
+}, most);
+
 // inOneLine says what has failed, and at which lines of the journey.
 /** @param {Error} error */
 function inOneLine({ message, stack = '' }) {
@@ -59,6 +71,7 @@ async function journey(options, walk) {
   page.on('request', (r) => /^(blob:|data:)/.test(r.url()) || r.url().startsWith(url + '/') || wrong.push('asked ' + r.url()));
   try {
     await keepClicks(page);
+    if (process.env.PANDO_TEST_PAGE_DELAY) await delayAtRandom(page, Number(process.env.PANDO_TEST_PAGE_DELAY));
     await page.goto(url + '/ui/');
     await walk(page, url, ...more);
     assert.deepEqual(wrong, []);
