@@ -130,6 +130,18 @@ func (s *streams) open(id uint64, stream *http.ResponseController) (end func()) 
 	}
 }
 
+// has reports whether a peer reads a stream.
+func (s *streams) has(id uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, of := range s.all {
+		if of == id {
+			return true
+		}
+	}
+	return false
+}
+
 // cut ends the writes to a peer, or to all with 0, that wait for it to read.
 func (s *streams) cut(id uint64) {
 	s.mu.Lock()

@@ -55,7 +55,8 @@
 //	etcd3.go         peers that run etcd 3
 //	version.go       which versions may talk to each other
 //	goodbye.go       tells a stop from a crash
-//	quiet.go         keeps rafthttp from flooding the log, and learns from it why a connection failed
+//	quiet.go         keeps rafthttp from flooding the log
+//	connected.go     whether a peer is connected, and why a connection failed
 //	admit.go         applies the rule of package admission to a request
 //	meter.go         counts bytes, and times round trips
 //	clocks.go        compares the clocks of the peers with this one

@@ -56,7 +56,7 @@ func (t *Transport) Send(ms []*raftpb.Message) {
 		switch {
 		case m.GetType() == raftpb.MsgReadIndex && m.GetFrom() == id:
 			// The member that has asked is now the leader. It would refuse its own question, and
-			// rafthttp would then count that member as disconnected.
+			// close the connection.
 		case p == nil && t.remotes[id] == nil, p != nil && !p.mayGet() && hasEntries(m):
 			t.lost(m)
 		case p != nil && isBatch(m):
@@ -240,6 +240,7 @@ func (t *Transport) remove(id uint64) {
 	t.held.cut(id)
 	t.raft.RemovePeer(types.ID(id))
 	t.failures.Delete(hex(id))
+	t.streaming.Delete(hex(id))
 	t.pipelines.CloseIdleConnections() // those to others too, which are seldom used
 	t.kept.CloseIdleConnections()
 }

@@ -3,22 +3,11 @@ package transport
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 )
-
-// rafthttp says only in these lines why a connection has failed.
-const (
-	firstFailure    = "peer became inactive (message send to peer failed)"
-	repeatedFailure = "peer deactivated again"
-)
-
-// streamNotFound is in the error of rafthttp if a peer refuses a stream with 404.
-const streamNotFound = "failed to find local node"
 
 // routineWarnings are those of rafthttp that every stop of a member causes, several times each.
 var routineWarnings = []string{
@@ -74,7 +63,7 @@ func (c quietCore) Enabled(zapcore.Level) bool { return true }
 
 // Check puts the decision off until the fields are known.
 func (c quietCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
-	if !c.Core.Enabled(e.Level) && !isFailure(e) {
+	if !c.Core.Enabled(e.Level) && !isAboutConnection(e) {
 		return checked
 	}
 	return checked.AddCore(e, c)
@@ -82,8 +71,8 @@ func (c quietCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcor
 
 // Write leaves the rest to the wrapped core, which may have conditions of its own.
 func (c quietCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
-	if isFailure(e) {
-		c.t.noteFailure(fields)
+	if isAboutConnection(e) {
+		c.t.noteConnection(e, fields)
 	}
 	warns := e.Level == zapcore.WarnLevel || e.Level == zapcore.ErrorLevel
 	routine := slices.Contains(routineWarnings, e.Message) || slices.ContainsFunc(fields, isRoutine)
@@ -99,29 +88,4 @@ func (c quietCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	}
 	c.Core.Check(e, nil).Write(fields...)
 	return nil
-}
-
-func isFailure(e zapcore.Entry) bool {
-	return e.Message == firstFailure || e.Message == repeatedFailure
-}
-
-// noteFailure keeps the cause from an error such as "failed to dial ID on STREAM (CAUSE)".
-func (t *Transport) noteFailure(fields []zapcore.Field) {
-	line := zapcore.NewMapObjectEncoder()
-	for _, f := range fields {
-		f.AddTo(line)
-	}
-	_, cause, _ := strings.Cut(fmt.Sprint(line.Fields["error"]), " (")
-	if strings.Contains(cause, streamNotFound) {
-		cause = "status 404: the peer does not know this member yet, or the URL is not a peer URL"
-	}
-	t.failures.Store(line.Fields["peer-id"], strings.TrimSuffix(cause, ")"))
-}
-
-// LastFailure returns the URLs at which a peer is dialled, and why the last connection to the peer
-// broke or could not be made. The cause is empty if no connection has failed.
-func (t *Transport) LastFailure(id uint64) (urls []string, cause string) {
-	found, _ := t.failures.Load(hex(id))
-	cause, _ = found.(string)
-	return t.urlsOf(id), cause
 }

@@ -47,6 +47,7 @@ type Transport struct {
 	held       presences
 	streams    streams
 	failures   sync.Map       // the cause for LastFailure, by the peer's ID in hex
+	streaming  sync.Map       // since when streams have been up without a failure, by the same key
 	lines      seldom.Limiter // of warnings, by their message
 	nonMembers rate.Sometimes // limits the lines about senders that are not members
 
@@ -160,6 +161,3 @@ func (t *Transport) whileRunning(ctx context.Context) (context.Context, context.
 
 // HTTP serves /raft and everything below /raft/ on the peer port.
 func (t *Transport) HTTP() http.Handler { return t.routes }
-
-// ActiveSince returns since when the streams with that peer have been up; zero if they are not, or if it is no peer.
-func (t *Transport) ActiveSince(id uint64) time.Time { return t.raft.ActiveSince(types.ID(id)) }
