@@ -32,8 +32,9 @@ func TestMain(m *testing.M) {
 	os.Exit(need.Suite(m, lacks))
 }
 
-// journeyTime bounds a journey: it takes a few seconds, and minutes on a busy machine.
-const journeyTime = 5 * time.Minute
+// journeyTime only ends a script that hangs, because each step has a limit of its own. The longest
+// journey takes several minutes on a busy machine.
+const journeyTime = 15 * time.Minute
 
 // walk goes through the page of a server with one of the scripts, and returns what that has written.
 func walk(t testing.TB, script, url string, more ...string) []byte {
