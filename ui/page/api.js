@@ -372,8 +372,9 @@ const maxRemembered = 4 << 20; // characters of values
 export async function remembered(key, dir, signal, reach) {
   if (dir && !readsBelow(key)) return [];
   const query = { wait: true, stream: true, waitTimeout: 0, encoding: 'base64', recursive: dir };
+  const login = authorization; // somebody else may sign in between the requests
   /** @param {number | string} waitIndex */
-  const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }), { signal });
+  const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }), { signal }, login);
   const first = reach ? Math.max(1, (await list(key, { limit: 1 })).index - reach) : 1;
   let response;
   try {

@@ -35,8 +35,9 @@ export function Detail({ name, known, roots, shares, ...rest }) {
     let ended = false;
     /** @param {Found} answer */
     const show = (answer) => {
+      if (ended) return;
       if (answer.at) location.replace(api.names.link(answer.at));
-      else if (!ended) setFound(what = { name, ...answer });
+      else setFound(what = { name, ...answer });
     };
     const ask = () => api.look(name).then(show, (error) => {
       const missing = error.code === codes.notFound;

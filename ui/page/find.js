@@ -18,9 +18,14 @@ async function addressOf(api, text) {
   const key = names.fromText(text);
   const root = session.roots.find((one) => [text, text + '/'].includes(pathOf(names, one)));
   if (root) return names.link(root.key);
-  const opens = names.isPath(text) && await isReadable(api, key)
-    && await look(key).catch((error) => error.code === codes.notFound && text.startsWith('/'));
-  return opens ? names.link(key) : names.searchLink(text);
+  const search = names.searchLink(text);
+  if (!names.isPath(text) || !await isReadable(api, key)) return search;
+  try {
+    const { at = key } = await look(key);
+    return names.link(at);
+  } catch (error) {
+    return error.code === codes.notFound && text.startsWith('/') ? names.link(key) : search;
+  }
 }
 
 // Find goes to a key whose path is entered, with suggestions from the server, or searches for the text.

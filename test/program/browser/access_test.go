@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -35,6 +36,14 @@ func TestAccess(t *testing.T) {
 			walk(t, "access.js", s.Endpoint, api)
 			s.AwaitLog(t, "wrong user name or password")
 		})
+	}
+}
+
+func TestLateResponses(t *testing.T) {
+	need.Full(t)
+	t.Parallel()
+	for _, api := range []string{"v2", "v3"} {
+		t.Run(api, func(t *testing.T) { walk(t, "late.js", startWithShare(t).Endpoint, api) })
 	}
 }
 
