@@ -187,10 +187,10 @@ export async function suggest(text) {
 export const excerptLength = 160; // of a value in a list
 
 /** @param {string} dir @param {Query} query */
-async function readDir(dir, query) {
+async function readDir(dir, query, login = authorization) {
   const onlyByName = permits(session.grants, dir) && !permits(session.grants, inside(dir));
   const path = onlyByName ? dir : inside(dir);
-  return (await (await request(keyURL(path, query))).json()).node;
+  return (await (await request(keyURL(path, query), {}, login)).json()).node;
 }
 
 // find yields the keys below a directory whose names, paths or values contain a text, up to a number.
@@ -207,12 +207,13 @@ export async function* find(dir, text, { most, values, hidden }) {
 /** @type {Api['contents']} */
 export async function contents(dir, { from, limit, hidden }) {
   const query = { values: false, excerpt: excerptLength, hidden };
+  const login = authorization; // somebody else may sign in between the requests
   /** @type {Partial<Contents>} */
   const { nodes = [], next = '' } = await readDir(dir, { ...query, limit, after: from || undefined });
   const deeper = nodes.reduce((sum, node) => sum + (node.count ?? 0), 0);
   if (from || next || !deeper || deeper > limit || !readsBelow(dir)) return { nodes, next };
   /** @type {Partial<Contents>} */
-  const { nodes: all = [] } = await readDir(dir, { ...query, recursive: true, find: '/', limit: 4 * limit }).catch(() => ({}));
+  const { nodes: all = [] } = await readDir(dir, { ...query, recursive: true, find: '/', limit: 4 * limit }, login).catch(() => ({}));
   const flat = all.filter((node) => !node.count || node.expiration);
   return { nodes: flat.length && flat.length <= limit && all.length < 4 * limit ? flat : nodes, next };
 }

@@ -1,13 +1,12 @@
 // A response arrives when the user has moved on. The argument names the API.
 const assert = require('node:assert/strict');
 const { adminOfV2, adminOfV3 } = require('./admin.js');
-const { hold, journey } = require('./page.js');
+const { hold, journey, leave } = require('./page.js');
 const { userOf } = require('./past.js');
 
-// The start page reads the recent events in two requests. Another user signs in between them.
-/** @param {ReturnType<typeof userOf>} user */
-async function afterASignIn({ page, url, dialog, click, go, signIn, value }) {
-  await adminOfV2(url).addUser('idle', []);
+// The start page reads something in two requests. Another user signs in between them.
+/** @param {ReturnType<typeof userOf>} user @param {RegExp} first @param {RegExp} second */
+async function afterASignIn({ page, url, dialog, click, go, signIn, value }, first, second) {
   await go('/apple');
   await signIn('root', 'r');
   await value.waitFor();
@@ -19,10 +18,12 @@ async function afterASignIn({ page, url, dialog, click, go, signIn, value }) {
     await dialog.getByLabel('Password').fill('p');
     await Promise.all([page.waitForRequest(rights), page.keyboard.press('Enter')]);
   }
-  const events = page.waitForResponse(/waitTimeout=0/);
+  const response = page.waitForResponse(second);
   await page.route(rights, () => {}); // without this response, the start page stays
-  await hold(page, /keys\/\?limit=1&/, () => go('/'), beginSignIn);
-  assert.equal((await events).status(), 200);
+  await hold(page, first, () => go('/'), beginSignIn);
+  assert.equal((await response).status(), 200);
+  await leave(page, url);
+  await page.unroute(rights);
 }
 
 // The page learns that /app means the directory /app/ only after the user has opened another key.
@@ -45,4 +46,10 @@ async function afterAnotherKey({ page, url, go, sees, signIn, value }) {
   await sees('This key was removed.');
 }
 
-journey({}, (page, url, api) => (api === 'v2' ? afterASignIn : afterAnotherKey)(userOf(page, url)));
+journey({}, async (page, url, api) => {
+  const user = userOf(page, url);
+  if (api === 'v3') return afterAnotherKey(user);
+  await adminOfV2(url).addUser('idle', []);
+  await afterASignIn(user, /keys\/\?limit=1&/, /waitTimeout=0/); // the recent events
+  await afterASignIn(user, /excerpt=.*limit=50$/, /excerpt=.*recursive=true/); // the listing
+});
