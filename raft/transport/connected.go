@@ -23,8 +23,9 @@ func isAboutConnection(e zapcore.Entry) bool {
 	return e.Message == streamOpened || e.Message == firstFailure || e.Message == repeatedFailure
 }
 
-// noteConnection learns from one of those lines. An error has the form
-// "failed to dial ID on STREAM (CAUSE)", or "failed to write ID on pipeline (CAUSE)".
+// noteConnection records from a log line of rafthttp whether a peer's streams are up, and why a
+// connection has failed. A failed stream has an error like "failed to dial ID on STREAM (CAUSE)".
+// A failed request has "failed to write ID on pipeline (CAUSE)", and says nothing about the streams.
 func (t *Transport) noteConnection(e zapcore.Entry, fields []zapcore.Field) {
 	line := zapcore.NewMapObjectEncoder()
 	for _, f := range fields {
@@ -51,8 +52,8 @@ func (t *Transport) ActiveSince(id uint64) time.Time {
 	if !since.IsZero() || !t.streams.has(id) {
 		return since
 	}
-	// After a failed request, rafthttp calls the peer inactive until another request succeeds. While
-	// the streams are up, there may never be another request.
+	// A peer with working streams counts as connected. rafthttp calls the peer inactive from a failed
+	// request until a successful one, but while the streams are up, no other request may follow.
 	found, _ := t.streaming.Load(hex(id))
 	since, _ = found.(time.Time)
 	return since

@@ -55,8 +55,8 @@ func (t *Transport) Send(ms []*raftpb.Message) {
 		p := t.peers[id]
 		switch {
 		case m.GetType() == raftpb.MsgReadIndex && m.GetFrom() == id:
-			// The member that has asked is now the leader. It would refuse its own question, and
-			// close the connection.
+			// Drop a read request that would return to its sender, which has become the leader.
+			// That member would refuse its own request, and close the connection.
 		case p == nil && t.remotes[id] == nil, p != nil && !p.mayGet() && hasEntries(m):
 			t.lost(m)
 		case p != nil && isBatch(m):

@@ -49,7 +49,7 @@ func TestMessagesArriveWhole(t *testing.T) {
 }
 
 // Member 2 has asked its leader for the read index, and has since become the leader itself. The old
-// leader passes such questions on. A refusal would make the link look broken.
+// leader passes such questions on. A refusal would close the connection.
 func TestQuestionIsNotReturnedToItsSender(t *testing.T) {
 	a, b := encrypted(t)
 	await(t, "a connection that keeps the order", func() bool { return a.held.streamTo(2) != nil })
