@@ -48,5 +48,6 @@ done
 # The suites that need it say what they lack.
 "$here/kubernetes.sh" || echo "Kubernetes was not installed" >&2
 "$here/rclone.sh" || echo "rclone was not installed" >&2
+"$here/oldetcd.sh" || echo "etcd 3.2 and 3.3 were not installed" >&2
 "$here/debian.sh" || echo "the Debian for containers was not installed" >&2
 "$here/releases.sh" || echo "the modules of earlier releases were not downloaded" >&2

@@ -71,9 +71,8 @@ func Program(names ...string) Lack {
 
 // Kubernetes is Program for what test/harness/install/kubernetes.sh installs. It adds that to PATH.
 func Kubernetes(names ...string) Lack {
-	const where = `"$(dirname "$(go env GOMOD)")"/test/harness/install/kubernetes.sh --where`
-	if dirs, err := exec.Command("sh", "-c", where).Output(); err == nil {
-		os.Setenv("PATH", os.Getenv("PATH")+":"+strings.TrimSpace(string(dirs)))
+	if dirs, err := installedBy("kubernetes.sh"); err == nil {
+		os.Setenv("PATH", os.Getenv("PATH")+":"+dirs)
 	}
 	if Program(names...) == "" {
 		return ""
@@ -81,21 +80,11 @@ func Kubernetes(names ...string) Lack {
 	return Lack("needs " + strings.Join(names, ", ") + " in PATH (make test-all takes them from conda-forge if there is micromamba)")
 }
 
-// etcd238 names the binary of a real etcd 2.3.8, which no distribution has any more.
-const etcd238 = "PANDO_TEST_ETCD238"
-
-// Etcd238 returns the path of a real etcd 2.3.8, or skips the test if none was named.
-func Etcd238(t testing.TB) string {
-	t.Helper()
-	path := os.Getenv(etcd238)
-	if path == "" {
-		t.Skip(Mark + "needs etcd 2.3.8 (" + etcd238 + "=path of its binary)") // also on CI, which has none
-	}
-	out, err := exec.Command(path, "--version").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "etcd Version: 2.3.8") {
-		t.Fatalf("%s=%s is no etcd 2.3.8: %v\n%s", etcd238, path, err, out)
-	}
-	return path
+// installedBy asks a script in test/harness/install where it puts its programs.
+func installedBy(script string, args ...string) (string, error) {
+	const where = `"$(dirname "$(go env GOMOD)")/test/harness/install/$0" --where "$@"`
+	out, err := exec.Command("sh", append([]string{"-c", where, script}, args...)...).Output()
+	return strings.TrimSpace(string(out)), err
 }
 
 // Test skips the test if anything is lacking.

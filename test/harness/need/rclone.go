@@ -10,9 +10,8 @@ import (
 // Rclone is Program for an rclone that can serve S3. It adds what test/harness/install/rclone.sh
 // installs to PATH.
 var Rclone = sync.OnceValue(func() Lack {
-	const where = `"$(dirname "$(go env GOMOD)")"/test/harness/install/rclone.sh --where`
-	if dir, err := exec.Command("sh", "-c", where).Output(); err == nil {
-		os.Setenv("PATH", strings.TrimSpace(string(dir))+":"+os.Getenv("PATH"))
+	if dir, err := installedBy("rclone.sh"); err == nil {
+		os.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	}
 	help, _ := exec.Command("rclone", "serve", "s3", "--help").Output()
 	if strings.Contains(string(help), "--auth-key") {
