@@ -8,5 +8,8 @@
 // keeps to keys of its own, so that it may also be pointed at a server that
 // holds other data.
 //
+// TestEtcdctlTwins gives Pando's etcdctl and Debian's the same random commands, and both must print and
+// change the same. PANDO_TEST_COMMANDS sets the number of commands, which is 300 by default.
+//
 // The tests need what install.sh installs, and fail where something is missing: `make test-clients`.
 package clients

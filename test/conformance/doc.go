@@ -20,4 +20,7 @@
 //
 // A case passes if all its steps match one flavour: 2.3.8, or (not when strict) 3.4 or 3.5, both of which fall back on
 // what the flavour before them says where they say nothing. A step with expect_pando adds the flavour Pando.
+//
+// The deviations from etcd are listed. Package misc also has the recorded cases of the command-line
+// client, and package openapi checks that the responses match docs/openapi.yaml.
 package conformance

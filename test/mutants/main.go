@@ -16,6 +16,8 @@
 // A bug counts as caught only if a test fails with it and passes without it. The bug is planted
 // through `go build -overlay`, so no file of the checkout changes. The tests share one cached build
 // of the server, so run no others in the same checkout meanwhile.
+//
+// `make test` only checks that each bug can still be planted in the current source.
 package main
 
 import (

@@ -1,3 +1,6 @@
 // Package streams has no code of its own. Its tests show how watches and calls of both APIs travel
 // and end: chunks, compression, pings, members that are cut off, and stops.
+//
+// Each message of a stream has to be one HTTP chunk. Watches have to leave a member that is cut off
+// from the cluster. A server that is stopping still responds to the writes that it has received.
 package streams

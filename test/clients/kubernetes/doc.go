@@ -5,4 +5,7 @@
 // The nodes are directories that kubeadm takes as its root, and addresses on the loopback interface
 // of a network namespace. kubeadm and kube-apiserver come from PATH, or from where
 // test/harness/install/kubernetes.sh has put them.
+//
+// The control plane goes through joins, a killed leader and a restore. kubeadm's version check and an
+// API server also have to accept Pando as an external etcd cluster.
 package kubernetes

@@ -3,6 +3,14 @@
 // peers, the roll call, the fork and founding guards, quarantine, and the leader's duties. The random lives
 // also feed the checker of the guarantees, package history.
 //
+// In a life, the members go through random network cuts, restarts, replacements, nearly full disks and
+// quarantine, in which a member stops serving keys because its data is not trusted. The test then ends
+// the faults on a majority of the members. Those members have to accept writes, and to expire TTLs and
+// leases.
+//
+// TestLostDisks runs a seeded sample of a table of 810 ways to lose one disk, and -cells 90 runs all. A
+// scenario that only cuts links, stops members and waits belongs in this package.
+//
 // A seed repeats the faults, but not the scheduling. PANDO_TEST_SEED is the first seed, and -lives says
 // how many follow:
 //

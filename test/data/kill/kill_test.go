@@ -6,6 +6,8 @@
 //
 // The moments are random; the seed is printed, PANDO_TEST_SEED repeats it as far as the scheduler lets it. PANDO_KILLS or -kills
 // sets how often, for a long run.
+//
+// With strace, the tests also check that the server syncs before each response and around each rename.
 package kill
 
 import (

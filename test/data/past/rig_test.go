@@ -1,6 +1,10 @@
 //go:build long
 
 // Package past tests reads of earlier states, and undo, on real servers and clusters.
+//
+// A read with --at has to return what a read returned at that time, and undo has to restore that state.
+// The tests cover random histories, restarts, purged logs, absent members and 20,000 keys (100,000 in
+// `make bench-timing`).
 package past
 
 import (

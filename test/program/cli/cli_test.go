@@ -1,4 +1,6 @@
 // Package cli holds sessions in which a user starts the binary, and what it answers to wrong flags.
+//
+// It also tests the completion of hostile key names in an interactive bash.
 package cli
 
 import (

@@ -1,4 +1,6 @@
 // Package docs holds the documentation to what the server does.
+//
+// It runs the console examples of selected pages, and compares their output with the page.
 package docs
 
 import (

@@ -1,4 +1,6 @@
 // Package local tries the cluster that `pando local` runs on one machine.
+//
+// It also tests the Procfile and docker-compose.yml.
 package local
 
 import (
