@@ -99,11 +99,12 @@ type Config struct {
 	defaultCluster, defaultPeerURLs bool
 	limitsPings                     bool   // see LimitsPings
 	unusedDiscovery                 string // see CheckDiscovery
-	shadowedTLS                     error  // see CheckTakeover
+	openedPort                      error  // see CheckTakeover
 
 	clientPatterns, peerPatterns []string // see AdvertisePatterns
 	givenPeer                    []string // see PeerURLsAreGiven
 	defaultDataDir               bool
+	formerDirs                   []formerDir // see CheckNewMember
 	certHosts                    hostList
 	scrubEvery                   goTime
 }
@@ -243,7 +244,8 @@ func (f *flags) chooseDefaults() error {
 
 // finish decides where the member's files go, and collects the notes.
 func (f *flags) finish(c *Config) error {
-	c.unusedDiscovery, c.shadowedTLS = f.unusedDiscovery(), f.shadowedTLS()
+	c.unusedDiscovery, c.openedPort, c.formerDirs = f.unusedDiscovery(), f.openedPort(c.APIs), f.formerDirs()
+	f.noteUnusedVolume()
 	f.noteIgnored()
 	f.directories(c)
 	err := f.scheduleBackups(c)

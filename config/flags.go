@@ -35,6 +35,7 @@ type flags struct {
 	empty   []string // variables
 
 	packaged map[string]string   // flag → the default that the image or the unit brings
+	inImage  bool                // the packaged defaults are those of the container image
 	shadowed map[string]override // by flag
 
 	cfg Config // has the values that need no conversion

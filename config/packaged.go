@@ -13,6 +13,7 @@ const packagedPrefix = ownPrefix + "DEFAULT_"
 // takePackaged moves those variables out of values. An empty PANDO_ variable removes the default of
 // its setting, as it did when the default had that name.
 func (f *flags) takePackaged(values map[string]string) {
+	f.inImage = values[packagedPrefix+variable("data-dir")] == imageDataDir
 	for _, name := range []string{"data-dir", "listen-client-urls", "advertise-client-urls"} {
 		if _, replaced := values[ownPrefix+variable(name)]; !replaced && !f.given(name) {
 			f.packaged[name] = values[packagedPrefix+variable(name)]

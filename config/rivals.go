@@ -29,17 +29,25 @@ func (f *flags) chooseDataDir() error {
 	return nil
 }
 
-// CheckTakeover is for a data directory that etcd 3 has written. etcd obeys only its configuration
-// file, so CheckTakeover returns an *ExitError if a flag or a variable replaces a TLS listener of
-// that file with plain HTTP. A member that Pando already runs continues.
+// CheckTakeover is for a data directory that etcd 3 has written. It returns an *ExitError if Pando
+// would serve the keys without TLS where etcd did not. A member that Pando already runs continues.
 func (c *Config) CheckTakeover() error {
-	if c.shadowedTLS == nil || usedByPando(c.DataDir) {
+	if c.openedPort == nil || usedByPando(c.DataDir) {
 		return nil
 	}
-	return c.shadowedTLS
+	return c.openedPort
 }
 
-func (f *flags) shadowedTLS() error {
+// openedPort returns the refusal of CheckTakeover.
+func (f *flags) openedPort(apis APIs) error {
+	plain := func(url string) bool { return !Listen{URL: url}.Secure() }
+	if apis.GatewayOff && f.listenHTTP.given && slices.ContainsFunc(f.listenHTTP.read(f.scheme(false)), plain) {
+		return refuse("%[1]s has a URL without TLS. etcd served no v3 keys there, because %[2]s is false, but Pando "+
+			"would serve all keys there. For probes and metrics, move that URL to --listen-metrics-urls. "+
+			"If clients should reach the keys there, omit %[2]s for the first start",
+			f.from["listen-client-http-urls"], f.from["enable-grpc-gateway"])
+	}
+	// etcd ignores flags and variables if it has a configuration file.
 	for _, name := range []string{"listen-client-urls", "listen-client-http-urls", "listen-peer-urls"} {
 		o := f.shadowed[name]
 		if o.opensPlainPort() {

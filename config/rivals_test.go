@@ -69,3 +69,24 @@ func TestOnlyAConflictWithTheFileIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestATakeoverOpensNoPortForProbes(t *testing.T) {
+	for flags, refused := range map[string]bool{
+		"--listen-client-http-urls=http://0.0.0.0:2382 --enable-grpc-gateway=false":                      true,
+		"--listen-client-http-urls=https://0.0.0.0:2383,HTTP://0.0.0.0:2382 --enable-grpc-gateway=False": true,
+		"--listen-client-http-urls=https://0.0.0.0:2382 --enable-grpc-gateway=false":                     false,
+		"--listen-client-http-urls=http://0.0.0.0:2382":                                                  false,
+		"--listen-metrics-urls=http://0.0.0.0:2382 --enable-grpc-gateway=false":                          false,
+	} {
+		args := strings.Fields("--auto-tls --listen-client-urls=https://127.0.0.1:2379 " + flags)
+		check := func(trace string) error {
+			return must(t, []string{"ETCD_DATA_DIR=" + dirWith(t, trace)}, args...).CheckTakeover()
+		}
+		if err := check("member/wal/0.wal"); (err != nil) != refused {
+			t.Errorf("%s: %v", flags, err)
+		}
+		if err := check("member/founding"); err != nil {
+			t.Errorf("%s at a member of Pando: %v", flags, err)
+		}
+	}
+}

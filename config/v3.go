@@ -159,7 +159,7 @@ func (f *flags) keep(c *V3) {
 	c.KeepByDefault = !f.given("auto-compaction-retention") && !f.given("experimental-auto-compaction-retention")
 	n, t := text.read()
 	switch {
-	case t > 0: // which etcd, too, takes for a time in both modes
+	case t > 0: // in the mode revision, etcd would take the nanoseconds for a number of revisions
 		c.KeepTime = t
 	case f.v3.compaction.value == "revision":
 		c.KeepRevisions = n

@@ -6,9 +6,13 @@ import (
 	"pando/raft/wal"
 )
 
-// CheckSettings returns the refusal of Config.CheckTakeover if etcd 3 has written the member's log.
+// CheckSettings refuses settings that would leave etcd's data behind, or expose that data.
+// Config.CheckTakeover counts only if etcd 3 has written the member's log.
 // Only the log tells etcd's directory from a directory of Pando 1.0.0, which has no file of its own.
 func CheckSettings(cfg *config.Config) error {
+	if err := cfg.CheckNewMember(); err != nil {
+		return err
+	}
 	refusal := cfg.CheckTakeover()
 	if refusal == nil {
 		return nil

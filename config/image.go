@@ -1,0 +1,77 @@
+package config
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"pando/internal/datadir"
+)
+
+// These are the directories of Pando's image and chart, and of the images that they replace.
+const (
+	imageDataDir   = "/data"
+	chartDataDir   = "/data/pando"
+	etcdWorkingDir = "/var/lib/etcd" // older images of etcd work in /
+	bitnamiVolume  = "/bitnami/etcd"
+	bitnamiDataDir = bitnamiVolume + "/data"
+	bitnamiClaim   = imageDataDir + "/data" // the same directory, if the volume is mounted at /data
+)
+
+// formerDir is a place where another image, with the same settings, would have kept etcd's data.
+type formerDir struct{ path, advice string }
+
+// formerDirs lists only those images' defaults. A search of all mounts would also find backups, and
+// could not tell an unreadable data directory from private certificates.
+func (f *flags) formerDirs() []formerDir {
+	at := func(path, user string) formerDir {
+		change := "add the variable ETCD_DATA_DIR=" + path
+		if !f.usesImageDataDir() {
+			change = "change " + f.from["data-dir"] + " to " + path
+		}
+		return formerDir{path, fmt.Sprintf("To serve that data, %s, and run the container as the directory's owner "+
+			"(usually user: %q). For an empty store, name %s as the data directory", change, user, imageDataDir)}
+	}
+	named := f.name + datadir.DefaultSuffix
+	switch {
+	case !f.inImage:
+	case f.usesImageDataDir():
+		return []formerDir{
+			at(bitnamiDataDir, "1001:0"), at(bitnamiClaim, "1001:0"),
+			at(fullPath(named), "0:0"), at(filepath.Join(etcdWorkingDir, named), "0:0"),
+		}
+	case f.dataDir == chartDataDir:
+		return []formerDir{{bitnamiClaim, "If this is a claim of Bitnami's chart, uninstall this release. " +
+			"With one replica, install it again with dataDir=" + bitnamiClaim + ". " +
+			"With more replicas, install it under another name, and restore a snapshot"}}
+	case f.dataDir != "" && !filepath.IsAbs(f.dataDir):
+		return []formerDir{at(filepath.Join(etcdWorkingDir, f.dataDir), "0:0")}
+	}
+	return nil
+}
+
+func (f *flags) usesImageDataDir() bool {
+	return f.inImage && f.from["data-dir"] == packagedPrefix+variable("data-dir")
+}
+
+// noteUnusedVolume warns because the keys may be in an anonymous volume, which a new container lacks.
+func (f *flags) noteUnusedVolume() {
+	if f.usesImageDataDir() && exists(bitnamiVolume) {
+		f.warn("the volume at %s is not used: this member's data is in %s, which needs a volume of its own. "+
+			"See docs/reference/containers.md", bitnamiVolume, imageDataDir)
+	}
+}
+
+// CheckNewMember returns an *ExitError if a member in the container image would begin empty beside
+// etcd's data. Parse does not check this, because the image's health check calls Parse without the
+// server's flags.
+func (c *Config) CheckNewMember() error {
+	for _, former := range c.formerDirs {
+		hasData := holdsData(former.path) || (exists(former.path) && isUnreadable(former.path))
+		isNew := !holdsData(c.DataDir) && !usedByPando(c.DataDir)
+		if hasData && isNew && !sameFile(former.path, c.DataDir) {
+			return refuse("this member would start empty in %s, but %s holds data or cannot be read. %s. "+
+				"See docs/reference/containers.md", c.DataDir, former.path, former.advice)
+		}
+	}
+	return nil
+}
