@@ -16,7 +16,7 @@ ARG ALLOW_OLD_GO
 ARG COMMIT
 RUN packaging/with-safe-go.sh make build OUT=/out/pando COMMIT="${COMMIT}" && \
     mkdir /out/data && chown 65532:65532 /out/data && chmod 700 /out/data
-RUN mkdir /out/bin && ln -s /pando /out/bin/pando && ln -s /pando /out/bin/etcdctl
+RUN mkdir /out/bin && for name in pando etcd etcdctl; do ln -s /pando /out/bin/$name; done
 
 FROM scratch
 COPY --from=build /out/pando /pando

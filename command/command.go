@@ -83,6 +83,10 @@ func Main(argv []string) int {
 	if ctl.CalledEtcdctl(p.name) {
 		return etcdctl(p, args)
 	}
+	if len(args) > 0 && isProgram(args[0]) {
+		os.Args = args // the v3 client reads its command line there
+		return Main(args)
+	}
 	if code, handled := p.afterClientFlags(args); handled {
 		return code
 	}
@@ -97,6 +101,12 @@ func Main(argv []string) int {
 		return runVersion(p, nil)
 	}
 	return p.dispatch(args)
+}
+
+// isProgram reports whether a word names a program of the container image. etcd's image has no entry
+// point, so a command that was written for that image begins with such a word.
+func isProgram(word string) bool {
+	return slices.Contains([]string{"etcd", "etcdctl", "pando"}, strings.TrimPrefix(word, "/usr/local/bin/"))
 }
 
 // runClient leaves a command line to package ctl, which prints the version only as text.
