@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/clitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -38,4 +39,23 @@ func TestStatusNotesOversights(t *testing.T) {
 	server.Pando(t, "--endpoints", all[0].Endpoint, "--no-sync", "user", "add", "root:secret")
 	server.Pando(t, "--endpoints", all[0].Endpoint, "--no-sync", "auth", "enable")
 	awaitStatus(t, all[0].Endpoint, "Note: m2 does not serve the v2 API", "Note: Anybody may write")
+}
+
+func TestStatusNotesTheAPIWithoutPasswords(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	for open, flags := range map[string][2]string{"v2": {" --v3", ""}, "v3": {"", " --v3"}} {
+		s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--enable-v3", "--bcrypt-cost=4"}})
+		protect := func(flag string) {
+			clitest.Run(t, s, "-u root:pw user add root:pw"+flag, "-u root:pw auth enable"+flag)
+			server.Until(t, "a status without the note", func() bool { // the server briefly reuses its last report
+				out, _, _ := clitest.Try(t, s.Endpoint, "status")
+				return strings.Contains(out, "leader") && !strings.Contains(out, "is in use")
+			})
+		}
+		protect(flags[0])
+		clitest.Run(t, s, "set /k 1"+flags[1])
+		awaitStatus(t, s.Endpoint, "Note: The "+open+" API is in use")
+		protect(flags[1])
+	}
 }

@@ -87,6 +87,17 @@ func isV2Open(ctx context.Context, cfg client.Config) bool {
 	return err == nil && !enabled
 }
 
+// isV3Open is isV2Open for the v3 API. It sends no password.
+func isV3Open(ctx context.Context, cfg client.Config) bool {
+	space, err := keyspace.NewV3(withoutLogin(cfg), func(string) {})
+	if err != nil {
+		return false
+	}
+	defer space.Close()
+	enabled, err := space.Accounts().AuthEnabled(ctx)
+	return err == nil && !enabled
+}
+
 // startHintAtV3 looks for v3 keys while the command runs. wait ends that, and returns its failure.
 func (s *Session) startHintAtV3(ctx context.Context, cfg client.Config, key string) (wait func() error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -167,23 +178,31 @@ func (s *Session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 func (s *Session) hintAtOpenAPI(ctx context.Context, cfg client.Config, failed *error) {
 	cfg = withoutLogin(cfg)
 	cfg.Trace = nil
-	c, err := client.New(cfg)
-	if *failed != nil || err != nil {
-		return
-	}
-	other, name, flag := s.V2Space(c), "v2", ""
-	if !s.V3 {
-		space, err := keyspace.NewV3(cfg, func(string) {})
-		if err != nil {
-			return
-		}
-		defer space.Close()
-		other, name, flag = space, "v3", " --v3"
+	isOpen, name, flag := isV3Open, "v3", " --v3"
+	if s.V3 {
+		isOpen, name, flag = isV2Open, "v2", ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
-	if enabled, err := other.Accounts().AuthEnabled(ctx); err == nil && !enabled {
+	if *failed == nil && isOpen(ctx, cfg) {
 		fmt.Fprintf(s.Err, "note: authentication is off in the %s API, which has its own keys and users. "+
 			"See `pando auth enable%s` and docs/security.md\n", name, flag)
+	}
+}
+
+// hintAtOpenKeys is for `etcdctl auth enable`, which means v3 in etcd's own client. It looks for v3
+// keys before the command, because afterwards a shared directory would make the server refuse.
+func (s *Session) hintAtOpenKeys(ctx context.Context, cfg client.Config) (finish func(*error)) {
+	cfg = withoutLogin(cfg)
+	cfg.Trace = nil
+	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
+	defer cancel()
+	found, _ := hasOwnV3Keys(ctx, cfg, keyspace.Root)
+	open := found && isV3Open(ctx, cfg) // a certificate may have counted as a login
+	return func(failed *error) {
+		if open && *failed == nil {
+			fmt.Fprintln(s.Err, "note: this protects only the v2 API. Anybody can still read and write the v3 keys. "+
+				"To protect them, repeat `user add root` and `auth enable` with ETCDCTL_API=3 and --user root")
+		}
 	}
 }

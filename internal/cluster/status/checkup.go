@@ -8,6 +8,7 @@ import (
 	"pando/auth"
 	"pando/internal/cluster/status/overview"
 	"pando/internal/guard/access"
+	"pando/internal/v3db"
 	"pando/internal/wait"
 )
 
@@ -64,6 +65,8 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	passwords := r.Guard.Now()
 	openV2, openV3 := *now.ServesV2 && (!passwords.V2 || now.GuestWrites), r.Gate.Serves() && !passwords.V3
 	now.PasswordsProtect = passwords.Any() && !openV2 && !openV3
+	now.UnprotectedV2 = passwords.V3 && !passwords.V2 && openV2 && r.Member.View().KeySpace().Nodes > 0
+	now.UnprotectedV3 = passwords.V2 && openV3 && r.Member.Database().Revision() > v3db.FirstRevision
 	now.Overdue = map[string]float64{}
 	for _, c := range r.Ports.ReviewCertificates() {
 		left := time.Until(c.Expires).Seconds()

@@ -117,6 +117,9 @@ type Status struct {
 	OpenPeerPort   bool `json:"openPeerPort,omitempty"`
 	// PasswordsProtect says that passwords protect every API that the member serves.
 	PasswordsProtect bool `json:"passwordsProtect,omitempty"`
+	// An unprotected API is in use, and only the other API has passwords.
+	UnprotectedV2 bool `json:"unprotectedV2,omitempty"`
+	UnprotectedV3 bool `json:"unprotectedV3,omitempty"`
 	// Overdue has the seconds until each overdue certificate expires. The keys are the kinds of package
 	// expiry, and name no user.
 	Overdue map[string]float64 `json:"overdueCertificates,omitempty"`

@@ -204,6 +204,16 @@ func (c *Cluster) clusterNotes() []trouble {
 		help: "The role guest allows that. Take its permissions away once your programs log in.",
 		page: "security.md#passwords-for-the-v2-api",
 	}, {
+		note: true, applies: c.anybody(func(s Status) bool { return s.UnprotectedV2 }),
+		text: "The v2 API is in use, but only the v3 API has passwords",
+		help: "Anybody may read and write v2 keys that are not shared. See `pando auth enable`.",
+		page: "security.md#passwords-for-the-v2-api",
+	}, {
+		note: true, applies: c.anybody(func(s Status) bool { return s.UnprotectedV3 }),
+		text: "The v3 API is in use, but only the v2 API has passwords",
+		help: "Anybody may read and write v3 keys that are not shared. See `pando auth enable --v3`.",
+		page: "security.md#passwords-for-the-v3-api",
+	}, {
 		note: true, applies: c.anybody(func(s Status) bool { return s.Migrating }),
 		text: "The move from etcd is not finished",
 		help: "Automatic compaction is off meanwhile. Once all members run Pando for good, run `pando migrate finish`.",
