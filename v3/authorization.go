@@ -58,6 +58,8 @@ func (a *authorizer) authorizeStream(server any, stream grpc.ServerStream, info 
 		if err != nil {
 			return err
 		}
+		release := a.db.KeepToken(ctx, TokenOf(ctx))
+		defer release()
 		if !access.CostOf(info.FullMethod).Free() {
 			placed := &placedStream{ServerStream: stream, enter: func() (func(), error) { return a.enter(ctx, info.FullMethod) }}
 			defer placed.close()

@@ -1,6 +1,7 @@
 package v3db
 
 import (
+	"context"
 	"maps"
 	"sync"
 	"time"
@@ -42,6 +43,36 @@ func (d *Database) CurrentAt(t time.Time) {
 	d.lifetimes.mu.Lock()
 	defer d.lifetimes.mu.Unlock()
 	d.lifetimes.current = t
+}
+
+// KeepToken counts the token in a stream's context as used until release is called. A stream cannot
+// change its token, so a new login would not help its client. Signed tokens still expire, and no token
+// that has ended comes back. Any goroutine may call KeepToken.
+func (d *Database) KeepToken(ctx context.Context, token string) (release func()) {
+	if _, simple := secretOf(token); !simple {
+		return func() {}
+	}
+	var mu sync.Mutex // guards timer, which is nil after release
+	var timer *time.Timer
+	mu.Lock()
+	defer mu.Unlock()
+	timer = time.AfterFunc(0, func() { // a goroutine would cost each idle stream a stack
+		mu.Lock()
+		defer mu.Unlock()
+		if timer == nil {
+			return
+		}
+		if d.Users().Enabled() {
+			_, _ = d.auth.AuthInfoFromCtx(ctx) // the stream's next request reports a token that has ended
+		}
+		timer.Reset(d.lifetimes.ttl / 3)
+	})
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		timer.Stop()
+		timer = nil
+	}
 }
 
 // begin is called before a login is applied. A member that is starting has only the clocks to go by.

@@ -126,8 +126,8 @@ func (u *userStore) AuthInfoFromCtx(ctx context.Context) (*auth.AuthInfo, error)
 		return nil, nil
 	}
 	return u.owners.of(tokens[0], u.Revision(), func() (*auth.AuthInfo, error) {
-		secret, index, _ := strings.Cut(strings.TrimPrefix(tokens[0], "Bearer "), ".")
-		if _, err := strconv.ParseUint(index, 10, 64); err != nil { // it is not a simple token
+		secret, simple := secretOf(tokens[0])
+		if !simple {
 			return u.AuthStore.AuthInfoFromCtx(ctx)
 		}
 		if !u.lifetimes.renew(secret) && u.IsAuthEnabled() {
@@ -135,6 +135,13 @@ func (u *userStore) AuthInfoFromCtx(ctx context.Context) (*auth.AuthInfo, error)
 		}
 		return u.ownerOf(ctx, secret)
 	})
+}
+
+// secretOf returns the secret of a simple token.
+func secretOf(token string) (secret string, simple bool) {
+	secret, index, _ := strings.Cut(strings.TrimPrefix(token, "Bearer "), ".")
+	_, err := strconv.ParseUint(index, 10, 64)
+	return secret, err == nil
 }
 
 // AuthDisable ends all tokens.
