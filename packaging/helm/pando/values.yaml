@@ -34,7 +34,7 @@ persistence:
   size: 8Gi
   # The default is the cluster's.
   storageClass: ""
-# The volume is at /data. Only a restore changes this.
+# The volume is at /data. Only a restore or a move from Bitnami's chart changes this.
 dataDir: /data/pando
 
 backup:
