@@ -51,6 +51,7 @@
 //	view.go             what the parts may read and call
 //	messages.go         whether a message reaches the library, or leaves this member
 //	outbox.go           messages that wait for the end of a round
+//	underway.go         entries that are on their way to a follower
 //	runner.go           who runs the loop
 //	serve.go            its own goroutine: timers, ticks, what is rare, the end
 //	clock.go            when a tick is due

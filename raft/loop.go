@@ -28,6 +28,7 @@ type loop struct {
 
 	// The parts. Each uses only those above it.
 	outbox       outbox       // messages to other members
+	underWay     underWay     // entries that are on their way to followers
 	handover     handover     // how a leader gives the lead away
 	election     election     // when this member campaigns
 	failover     failover     // when the connection to the leader broke
@@ -66,7 +67,9 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 func (l *loop) buildParts() {
 	v, n, process := &l.view, l.n, l.cfg.env.random()
 	restricting, _ := n.sm.(Restricting)
+	carrying, _ := n.transport.(carrier)
 	l.outbox = outbox{view: v, transport: n.transport}
+	l.underWay = underWay{view: v, carrier: carrying, sent: map[uint64]entrySpan{}}
 	l.handover = handover{view: v}
 	l.election = election{view: v, handover: &l.handover, vainRequests: map[uint64]uint64{}}
 	l.failover = failover{view: v, election: &l.election}
@@ -205,6 +208,7 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	l.election.leaderChanged()
 	l.handover.leaderChanged()
 	l.outbox.leaderChanged()
+	l.underWay.leaderChanged()
 	if !l.leading {
 		l.snapshots.endTransfers()
 		l.selection.reset()

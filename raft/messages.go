@@ -64,6 +64,7 @@ func (l *loop) step(m *raftpb.Message) {
 	l.restrictions.hear(m)
 	l.election.hear(m)
 	l.failover.hear(m)
+	l.underWay.hear(m)
 	l.logChecks.hear(m)
 	if !l.admits(m) {
 		return
@@ -125,9 +126,19 @@ func (l *loop) send(m *raftpb.Message) {
 	default:
 		sendable := l.restrictions.restrict(m)
 		if sendable {
-			l.outbox.add(m)
+			l.sendOnce(m)
 		}
 	}
+}
+
+// sendOnce sends a message, unless its entries are already on their way.
+func (l *loop) sendOnce(m *raftpb.Message) {
+	repeated := l.underWay.repeats(m)
+	if repeated {
+		l.fired("entries under way")
+		return
+	}
+	l.outbox.add(m)
 }
 
 // connectionLost is called when the process of a member may have ended.
@@ -179,6 +190,7 @@ func (l *loop) stepReports() {
 	for id := range unreachable {
 		l.restrictions.lose(id)
 		l.rn.ReportUnreachable(id)
+		l.underWay.release(id)
 	}
 	for id, ok := range snapshots {
 		l.snapshots.report(id, ok)

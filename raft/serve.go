@@ -101,6 +101,7 @@ func (l *loop) tick() {
 	l.logChecks.askForLogEnds()
 	l.feedDiskNow()
 	l.forwarding.resend()
+	l.underWay.expire()
 	l.membership.promoteLearner()
 	l.selection.measurePaces()
 	l.leaveIfRemoved()

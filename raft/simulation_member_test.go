@@ -76,6 +76,7 @@ func (m *simMember) simConfig() Config {
 		SnapshotCount: p.snapshotCount, MaxSnapshots: 2, MaxWALs: 2,
 		Logger:      m.s.trace.logger(m),
 		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned, logMemory: p.logMemory,
+		largeAppend: p.largeAppend,
 		Bootstrap: func() (Bootstrap, error) {
 			if m.wiped && m.s.repairs != nil {
 				return Bootstrap{}, errEmptied
@@ -428,6 +429,9 @@ func (m *simMember) meanwhile() {
 		m.step()
 	}
 }
+
+// Carries implements carrier.
+func (m *simMember) Carries(to uint64) bool { return m.s.now < m.s.net.entriesDue[[2]uint64{m.id, to}] }
 
 // Send implements Transport.
 func (m *simMember) Send(ms []*raftpb.Message) {

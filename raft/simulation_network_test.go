@@ -18,10 +18,15 @@ type simNetwork struct {
 	lossy  bool
 	drops  func(*raftpb.Message) bool // optional: chooses messages that are lost
 	loads  map[[2]uint64]linkLoad
+
+	entriesDue map[[2]uint64]time.Duration // when the last entries on a link arrive
 }
 
 func newSimNetwork() simNetwork {
-	return simNetwork{cut: map[[2]uint64]bool{}, latest: map[[2]uint64]time.Duration{}, loads: map[[2]uint64]linkLoad{}}
+	return simNetwork{
+		cut: map[[2]uint64]bool{}, latest: map[[2]uint64]time.Duration{}, loads: map[[2]uint64]linkLoad{},
+		entriesDue: map[[2]uint64]time.Duration{},
+	}
 }
 
 // lost reports whether something between two members is lost now.
@@ -72,6 +77,9 @@ func (s *simulation) send(m *simMember, msg *raftpb.Message) {
 		if !s.plan.reorder {
 			at = max(at, s.net.latest[link])
 			s.net.latest[link] = at
+		}
+		if len(msg.GetEntries()) > 0 {
+			s.net.entriesDue[link] = max(at, s.net.entriesDue[link])
 		}
 		s.after(at-s.now, func() { s.arrive(p) })
 	}

@@ -31,6 +31,7 @@ type simPlan struct {
 	keepEntries   uint64
 	keepPinned    int
 	logMemory     int
+	largeAppend   int
 
 	latency           time.Duration // of a message
 	diskTime          time.Duration // of a write
@@ -70,6 +71,7 @@ func newPlan(rng *rand.Rand) simPlan {
 	}
 	p.halves, p.echoes = rng.IntN(2) == 0, rng.IntN(2) == 0
 	p.cautious, p.fences, p.transactions = rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(3) > 0
+	p.largeAppend = p.large
 	if p.keepEntries%4 == 0 { // a small container
 		p.logMemory = 8 * p.large
 	}

@@ -51,3 +51,12 @@ func (c *Conn) Unacknowledged() (n int) {
 	_ = c.raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
 	return n
 }
+
+// Stalled reports whether the kernel has timed out twice in a row while waiting for an acknowledgement.
+func (c *Conn) Stalled() (stalled bool) {
+	_ = c.raw.Control(func(fd uintptr) {
+		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+		stalled = err == nil && info.Retransmits >= 2
+	})
+	return stalled
+}

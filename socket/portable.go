@@ -29,3 +29,6 @@ func (c *Conn) LimitUnanswered(d time.Duration) {}
 
 // Unacknowledged returns 0, because this system does not report unacknowledged bytes.
 func (c *Conn) Unacknowledged() (n int) { return 0 }
+
+// Stalled is always false, because only Linux tells.
+func (c *Conn) Stalled() (stalled bool) { return false }

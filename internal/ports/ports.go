@@ -126,7 +126,12 @@ func (p *Ports) unbind() {
 // ServePeers begins to answer other members, in HTTP/1.1 only, as rafthttp speaks it.
 func (p *Ports) ServePeers(h http.Handler) {
 	h = p.refuseOtherNames(p.cfg.ListenPeer, refuseOtherSites(nil, p.logWrongPort(h)))
-	p.serve(&p.peers, "peer", httpapi.NewHTTPServer(h, p.log, peerLimits()))
+	server := httpapi.NewHTTPServer(h, p.log, peerLimits())
+	remember := server.ConnContext
+	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+		return transport.ConnContext(remember(ctx, c), c)
+	}
+	p.serve(&p.peers, "peer", server)
 }
 
 // serveMetrics answers /metrics, /health, /livez and /readyz as api does, and nothing else. Monitoring

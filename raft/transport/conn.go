@@ -115,14 +115,19 @@ func (c *servedConn) CloseWrite() error {
 // anybody meanwhile.
 type streams struct {
 	mu  sync.Mutex
-	all map[*http.ResponseController]uint64
+	all map[*http.ResponseController]servedStream
+}
+
+type servedStream struct {
+	peer    uint64
+	appends *socket.Conn // see appendsConn
 }
 
 // open adds a stream. The caller ends it.
-func (s *streams) open(id uint64, stream *http.ResponseController) (end func()) {
+func (s *streams) open(of servedStream, stream *http.ResponseController) (end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all[stream] = id
+	s.all[stream] = of
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -135,7 +140,7 @@ func (s *streams) has(id uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, of := range s.all {
-		if of == id {
+		if of.peer == id {
 			return true
 		}
 	}
@@ -147,7 +152,7 @@ func (s *streams) cut(id uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for stream, of := range s.all {
-		if id == 0 || id == of {
+		if id == 0 || id == of.peer {
 			_ = stream.SetWriteDeadline(time.Now()) // a connection without deadlines is none of a peer's
 		}
 	}

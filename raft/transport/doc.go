@@ -45,6 +45,7 @@
 //	transport.go     Transport, its start and its stop; config.go has what it needs
 //	peers.go         the peers, and which way a message takes to each
 //	batches.go       drops a repeated proposal while a copy is on its way
+//	carries.go       whether entries are still on their way to a peer
 //	slot.go          which snapshot is received
 //	sendsnapshot.go  streams a snapshot to a peer
 //	ask.go           questions between members, outside raft

@@ -74,7 +74,7 @@ func (t *Transport) newRoutes() http.Handler {
 			if forThisMember && path.Dir(r.URL.Path) == rafthttp.RaftStreamPrefix+"/message" {
 				t.cfg.Connected(from)
 			}
-			defer t.streams.open(from, http.NewResponseController(w))()
+			defer t.streams.open(servedStream{from, appendsConn(r)}, http.NewResponseController(w))()
 			behind.ServeHTTP(w, r)
 			return nil
 		}))

@@ -169,7 +169,7 @@ func startSecured(t testing.TB, id, cluster uint64, address string, certificates
 		t.Fatal(err)
 	}
 	n.Start()
-	n.server = &http.Server{Handler: n.HTTP()}
+	n.server = &http.Server{Handler: n.HTTP(), ConnContext: ConnContext}
 	served := make(chan struct{})
 	go func() {
 		defer close(served)

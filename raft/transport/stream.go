@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -46,6 +47,8 @@ type stream struct {
 	conn net.Conn
 	now  *socket.Conn // the same, if it can be written to without waiting; nil with TLS
 	raw  net.Conn     // the same, to be closed: TLS would say goodbye, and wait for room for that
+
+	entriesEnd atomic.Int64 // the position after the last message with entries
 
 	mu      sync.Mutex
 	pending []byte
@@ -103,6 +106,9 @@ func (s *stream) send(m *raftpb.Message) bool {
 	binary.LittleEndian.PutUint32(b[before:], uint32(len(b)-before-4))
 	s.pending = b
 	s.taken += int64(len(b) - before)
+	if len(m.GetEntries()) > 0 {
+		s.entriesEnd.Store(s.taken)
+	}
 	if waiting == 0 && s.now != nil && !s.flush() {
 		return false
 	}

@@ -81,7 +81,7 @@ func New(cfg Config) (*Transport, error) {
 	t.gatekeeper, _ = cfg.Handler.(Gatekeeper)
 	t.Announce(cfg.PeerURLs)
 	t.held.own = map[uint64]*presence{}
-	t.streams.all = map[*http.ResponseController]uint64{}
+	t.streams.all = map[*http.ResponseController]servedStream{}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	id := types.ID(cfg.MemberID)
 	t.raft = &rafthttp.Transport{

@@ -26,6 +26,12 @@ func (l *Links) Send(ms []*raftpb.Message) {
 	}
 }
 
+// Carries tells the engine whether entries are still on their way to a member.
+func (l *Links) Carries(to uint64) bool {
+	t := l.transport.Load()
+	return t != nil && t.Carries(to)
+}
+
 // countSent counts the appends and the late heartbeats among messages to others.
 func (l *Links) countSent(ms []*raftpb.Message) {
 	for _, m := range ms {

@@ -60,8 +60,13 @@ func (h *Host) ResetConnections(port int) {
 }
 
 // Sent is how many bytes eth0 has sent.
-func (h *Host) Sent() (bytes int) {
-	if _, err := fmt.Sscan(h.Run(`awk '/eth0:/ { print $10 }' /proc/net/dev`), &bytes); err != nil {
+func (h *Host) Sent() int { return h.traffic("$10") }
+
+// Received is how many bytes eth0 has received.
+func (h *Host) Received() int { return h.traffic("$2") }
+
+func (h *Host) traffic(column string) (bytes int) {
+	if _, err := fmt.Sscan(h.Run("awk '/eth0:/ { print "+column+" }' /proc/net/dev"), &bytes); err != nil {
 		h.network.t.Fatal(err)
 	}
 	return bytes
