@@ -25,7 +25,8 @@ fi
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload
 
-process_of() { systemctl show --property MainPID --value "$1"; }
+# systemd 219 has no option --value.
+process_of() { systemctl show --property MainPID "$1" | cut -d= -f2-; }
 
 # quoted prints the lines of a file in /proc that match a pattern, as words for the shell.
 quoted() { LC_ALL=C sed -znE "/$2/ { s/'/'\\\\''/g; s/.*/'&' /p }" "$1" | tr -d '\0'; }
@@ -80,7 +81,7 @@ warn_of_purge() {
 Let the user pando read any certificates. Then run this as root, on one member at a time, to move
 the settings and the data to Pando's own service:
 
-    tr '\0' '\n' <"/proc/$(systemctl show -p MainPID --value etcd)/environ" |
+    tr '\0' '\n' <"/proc/$(systemctl show -p MainPID etcd | cut -d= -f2-)/environ" |
       grep -E '^(ETCD_|PANDO_|AWS_)' >>/etc/default/pando &&
     data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/pando | tail -1) && ls -d "${data:?}/member" &&
     systemctl disable --now etcd &&
