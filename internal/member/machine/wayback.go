@@ -107,12 +107,12 @@ func changesVote(e *raftpb.Entry) bool {
 		(cc.GetType() == raft.AddVoter || cc.GetType() == raft.AddLearner)
 }
 
-// noteVotes is noteUnportable for a change of the membership.
+// noteVotes is noteUnportable for a change of the membership. A new learner counts too, because etcd
+// before 3.4 panics over that entry.
 func (m *Machine) noteVotes(index uint64, before, now *raftpb.ConfState) {
-	overlap := func(a, b []uint64) bool {
-		return slices.ContainsFunc(a, func(id uint64) bool { return slices.Contains(b, id) })
-	}
-	if overlap(before.GetLearners(), now.GetVoters()) || overlap(before.GetVoters(), now.GetLearners()) {
+	wasLearner := func(id uint64) bool { return slices.Contains(before.GetLearners(), id) }
+	promoted := slices.ContainsFunc(now.GetVoters(), wasLearner)
+	if promoted || len(now.GetLearners()) > len(before.GetLearners()) {
 		m.lastUnportable.Store(index)
 	}
 }

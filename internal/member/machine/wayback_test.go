@@ -91,12 +91,12 @@ func TestChangedVotesAreUnportable(t *testing.T) {
 		kind             raftpb.ConfChangeType
 		context          string
 		voters, learners []uint64
-		want             bool
+		locks, snapshot  bool
 	}{
-		{raftpb.ConfChangeAddLearnerNode, `{"id":2}`, []uint64{1}, []uint64{2}, false},
-		{raftpb.ConfChangeAddNode, "", []uint64{1, 2}, nil, true},
-		{raftpb.ConfChangeAddLearnerNode, "", []uint64{1}, []uint64{2}, true},
-		{raftpb.ConfChangeRemoveNode, "", []uint64{1}, nil, false},
+		{raftpb.ConfChangeAddLearnerNode, `{"id":2}`, []uint64{1}, []uint64{2}, false, true},
+		{raftpb.ConfChangeAddNode, "", []uint64{1, 2}, nil, true, true},
+		{raftpb.ConfChangeAddLearnerNode, "", []uint64{1}, []uint64{2}, true, true},
+		{raftpb.ConfChangeRemoveNode, "", []uint64{1}, nil, false, false},
 	} {
 		data, _ := proto.Marshal(&raftpb.ConfChange{Type: &step.kind, NodeId: new(uint64(2)), Context: []byte(step.context)})
 		e, index := &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Data: data}, r.applied+1+uint64(i)
@@ -104,7 +104,7 @@ func TestChangedVotesAreUnportable(t *testing.T) {
 		r.WillLog(e)
 		r.MembersAre(index, 1, &raftpb.ConfState{Voters: step.voters, Learners: step.learners})
 		got := [...]bool{r.options.Lockout.Holds(), r.MayBeUnportable(e), r.LastUnportable() == index}
-		if got != [...]bool{step.want, step.want, step.want} {
+		if got != [...]bool{step.locks, step.locks, step.snapshot} {
 			t.Errorf("step %d: locks etcd out, keeps it out, needs a snapshot: %v", i, got)
 		}
 	}
