@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pando/fsys"
+	"pando/internal/compat"
 	"pando/internal/datadir"
 	"pando/internal/guard/access"
 	"pando/raft/recovery"
@@ -75,7 +76,8 @@ func (d Directory) warnOfOthers(v *store.View, self uint64, end wal.Position) {
 func (r *replay) inherited() []access.Restriction {
 	v := r.store.View()
 	byEtcd := func(m store.Member) bool { return access.LastRunByEtcd34(v, m.ID) }
-	if !v.BesideEtcd3() && !slices.ContainsFunc(v.Members(), byEtcd) {
+	besideEtcd34 := v.BesideEtcd3() && !compat.IsOldEtcd(v.ClusterVersion())
+	if !besideEtcd34 && !slices.ContainsFunc(v.Members(), byEtcd) {
 		return nil
 	}
 	return restrictions(r.machine.Database().Users().Enabled() && !access.HasV2Keys(v), true)

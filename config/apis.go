@@ -26,7 +26,7 @@ func (l *looseSwitch) IsBoolFlag() bool { return true }
 
 func apiFlags(s *flag.FlagSet) {
 	s.Var(new(looseSwitch), "enable-v2",
-		"Serve the v2 API. During a live migration from etcd 3, the default is false. It is also false after "+
+		"Serve the v2 API. During a live migration from etcd 3.4 or 3.5, the default is false. It is also false after "+
 			"any migration from an etcd that meets three conditions: it was version 3.4 or later, it had v3 "+
 			"authentication on, and it had no v2 keys. Default: true.")
 	s.Var(new(looseSwitch("true")), "enable-grpc-gateway", "Serve the JSON gateway of the v3 API at /v3/.")

@@ -14,6 +14,7 @@ const (
 // Compatible says what Pando shares with which etcd, for people.
 const Compatible = `Compatible with
   etcd ` + Server + `        the v2 API, data directories in both directions, members of one cluster
+  etcd 3.2 and 3.3  both APIs, data directories in both directions, members of one cluster that uses only v2
   etcd 3.4 and 3.5  both APIs, data directories in both directions, members of one cluster
   etcd 3.6 and 3.7  the v3 API, data directories of a stopped cluster in both directions
 `

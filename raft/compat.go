@@ -13,13 +13,14 @@ import (
 // answers.
 //
 // etcd 3 has all of that, so it allows fullRules. But it takes proposals as etcd 2.3 does, and
-// Pando's own promotion of a learner would end it.
+// Pando's own promotion of a learner would end it. etcd 3.2 and 3.3 lack only learners, so the
+// caller must add none beside those versions.
 
 // Levels are the levels that members have published, by ID. A member that is missing is etcd, or
 // has not published anything yet. The map is never changed after it was returned.
 type Levels map[uint64]int
 
-// MaybeEtcd3 is the level of a member that may be an etcd 3.4 or 3.5.
+// MaybeEtcd3 is the level of a member that may be an etcd 3.2 to 3.5.
 const MaybeEtcd3 = -1
 
 // levelChecked is the level from which a member checks the conditions of forwarded proposals, and can

@@ -160,7 +160,7 @@ func (p *parts) prepare() error {
 	kept.DisableKeepAlives, kept.MaxIdleConnsPerHost, kept.IdleConnTimeout = false, 8, 3*time.Second
 	p.onClose(kept.CloseIdleConnections)
 	p.etcds = etcd3.New(etcd3.Options{
-		Cluster: p.member.Compat, Client: client, Ready: p.member.Guarded(),
+		Cluster: p.member.Compat, Member: p.member, Client: client, Ready: p.member.Guarded(),
 		Joining: cfg.JoinExisting, LeaseCheckpoints: cfg.V3.LeaseCheckpoints, Logger: p.log,
 	})
 	p.past = past.New(p.member, past.Options{

@@ -159,6 +159,9 @@ func (p *parts) beforeKeys(ctx context.Context, record *housekeeping.Record) err
 			return err
 		}
 	}
+	if err := p.migration.MayBegin(ctx); err != nil {
+		return err
+	}
 	if m.Compat.Heard() && record.Publish(ctx) { // a migration under way needs no quorum
 		p.migration.SetFlag(ctx)
 	}

@@ -37,6 +37,7 @@ type v3Server interface {
 var (
 	_ v3.DetailObserver  = (*metrics.Metrics)(nil)
 	_ ability.SpaceAsker = (*v3Member)(nil)
+	_ ability.LiveMover  = (*etcd3.Etcd3)(nil)
 )
 
 // databaseOptions are the settings of the v3 half of the state.

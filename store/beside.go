@@ -23,7 +23,7 @@ func UnmarkBesideEtcd3() Command {
 // MarkedBesideEtcd3 reports whether the mark is there. Any member may then turn out to be an etcd.
 func (v *View) MarkedBesideEtcd3() bool { return v.cluster.marked }
 
-// BesideEtcd3 reports whether an etcd 3.4 or 3.5 may apply the log: the mark is there, or such a
+// BesideEtcd3 reports whether an etcd 3.2 to 3.5 may apply the log: the mark is there, or such a
 // member has not started as Pando yet. Pando 1.0 knows no such state, so its presence rules out the
 // second case.
 func (v *View) BesideEtcd3() bool { return v.cluster.besideEtcd3() }
@@ -35,8 +35,11 @@ func (s *Store) BesideEtcd3() (beside, marked bool) {
 	return c.besideEtcd3(), c.marked
 }
 
+// besideVersions are the beginnings of the cluster versions at which Pando runs beside etcd 3.
+var besideVersions = []string{"3.2.", "3.3.", "3.4.", "3.5."}
+
 func (c *cluster) besideEtcd3() bool {
-	if !strings.HasPrefix(c.version, "3.4.") && !strings.HasPrefix(c.version, "3.5.") {
+	if !slices.ContainsFunc(besideVersions, func(v string) bool { return strings.HasPrefix(c.version, v) }) {
 		return false
 	}
 	etcd := func(m Member) bool { return m.Name != "" && m.Pando == LevelEtcd }

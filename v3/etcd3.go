@@ -11,12 +11,14 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/compat"
+	"pando/internal/conn/ability"
 	"pando/internal/v3db"
 )
 
 // Etcd3 says what runs beside this member. Any goroutine may call its methods.
 type Etcd3 interface {
-	// Version is "3.4" or "3.5" if such an etcd may apply what is proposed now, and otherwise "".
+	// Version is "3.2" to "3.5" if such an etcd may apply what is proposed now, and otherwise "".
 	Version() string
 	// RightsDiffer returns an error if a member checks the rights of users differently.
 	RightsDiffer() error
@@ -49,12 +51,22 @@ func (p *proposer) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) 
 	if p.etcd3() == "" {
 		return nil
 	}
+	move, ok := p.options.Etcd3.(ability.LiveMover)
+	if ok && move.Migrating() && compat.IsOldEtcd(p.etcd3()) && !cleansUp(r) {
+		return v3db.NotBesideEtcd("during a live move from etcd 3.2 or 3.3, the v3 API is read-only until `pando migrate finish`")
+	}
 	if r.AuthEnable != nil {
 		if err := p.options.Etcd3.RightsDiffer(); err != nil {
 			return v3db.NotBesideEtcd(err.Error())
 		}
 	}
 	return p.preflight.AlikeInEtcd3(ctx, r)
+}
+
+// cleansUp reports whether a request revokes a lease, compacts, or ends an alarm. etcd 3.2 and 3.3
+// apply these requests as Pando does, and a leader has to revoke the leases that an etcd has granted.
+func cleansUp(r *pb.InternalRaftRequest) bool {
+	return r.LeaseRevoke != nil || r.Compaction != nil || r.GetAlarm().GetAction() == pb.AlarmRequest_DEACTIVATE
 }
 
 // The paths on which members of etcd 3 ask their leader about one lease, in protobuf.

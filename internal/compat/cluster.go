@@ -29,7 +29,8 @@ func (c *Cluster) Migrating() bool {
 	return c != nil && (c.Heard() || c.Store.View().MarkedBesideEtcd3())
 }
 
-// Etcd3 returns "3.4" or "3.5" if such an etcd may apply what is proposed now, and otherwise "".
+// Etcd3 returns a version from "3.2" to "3.5" if such an etcd may apply what is proposed now, and
+// otherwise "".
 func (c *Cluster) Etcd3() string {
 	if heard := c.heard.Load(); heard != nil {
 		return *heard
@@ -38,6 +39,21 @@ func (c *Cluster) Etcd3() string {
 		return Minor(v.ClusterVersion())
 	}
 	return ""
+}
+
+// BesideOldEtcd reports whether an etcd 3.2 or 3.3 may apply what is proposed now. It is false for a
+// nil Cluster.
+func (c *Cluster) BesideOldEtcd() bool { return c != nil && IsOldEtcd(c.Etcd3()) }
+
+// V2NeedsFlag reports whether the cluster is moving live from an etcd that serves the v2 API only
+// with --enable-v2.
+func (c *Cluster) V2NeedsFlag() bool { return c.Migrating() && !c.BesideOldEtcd() }
+
+// IsOldEtcd reports whether a version is 3.2 or 3.3. Unlike 3.4, these versions serve v2 by default,
+// demand no certificates for a CA alone, have no learners, and apply some v3 entries differently.
+func IsOldEtcd(version string) bool {
+	minor := Minor(version)
+	return minor == "3.2" || minor == "3.3"
 }
 
 // WhyNoTxn says why a member must not propose a v2 transaction, and "" if it may. One that has never

@@ -19,7 +19,7 @@ import (
 	"pando/internal/compat"
 )
 
-// Beside etcd 3.4 or 3.5, nothing is proposed that those would carry out differently. Where they
+// Beside etcd 3.2 to 3.5, nothing is proposed that those would carry out differently. Where they
 // propose such an entry themselves, it is carried out as most of their members do.
 
 // NotBesideEtcd is the refusal of such a request.

@@ -1,6 +1,11 @@
 package v3db
 
-import "slices"
+import (
+	"context"
+	"slices"
+
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+)
 
 // Usage is how full the database is.
 type Usage struct {
@@ -26,6 +31,16 @@ func (d *Database) Usage() Usage {
 func (d *Database) IsUsed() bool {
 	const firstAuthRevision = 1
 	return d.IsOpen() && (d.Revision() > FirstRevision || d.lessor.count.Load() > 0 || d.Users().Revision() > firstAuthRevision)
+}
+
+// HasKeys reports whether any key exists now. It is also true if the keys cannot be counted. Any
+// goroutine may call it.
+func (d *Database) HasKeys() bool {
+	if !d.IsOpen() {
+		return false
+	}
+	found, err := d.kv.Range(context.Background(), []byte{0}, []byte{}, mvcc.RangeOptions{CountOnly: true})
+	return err != nil || found.Count > 0
 }
 
 // Sizes returns that of the file, and how much of it is in use.

@@ -21,6 +21,7 @@ import (
 // Options are what New needs.
 type Options struct {
 	Cluster *compat.Cluster // which is told of each etcd that is approved
+	Member  Member          // it has started before the first call of Greet or Admit
 	Client  peer.Client     // it should keep its connections
 	// Joining is true with --initial-cluster-state existing, and LeaseCheckpoints with those flags.
 	Joining, LeaseCheckpoints bool
@@ -52,6 +53,9 @@ func New(o Options) *Etcd3 {
 
 // Version implements v3.Etcd3.
 func (e *Etcd3) Version() string { return e.o.Cluster.Etcd3() }
+
+// Migrating implements ability.LiveMover.
+func (e *Etcd3) Migrating() bool { return e.o.Cluster.Migrating() }
 
 // bootstrapping reports whether this member is part of a new cluster that has had no leader yet.
 func (e *Etcd3) bootstrapping() bool {
@@ -205,6 +209,8 @@ func (e *Etcd3) refusal(m store.Member, p Program) error {
 		return ErrCheckpoints
 	case !v.V3 && e.Version() != "" && !e.o.Cluster.Heard():
 		return errors.New("this member lacks etcd's database, member/snap/db: remove the member, and add it again")
+	case compat.IsOldEtcd(p.Server) && !e.o.Cluster.Migrating() && e.o.Member.Record().Started():
+		return useOf(e.o.Member.Database()).Refusal() // a new member catches up first: see MayBegin
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ type Member interface {
 	IsLearner(id uint64) bool
 	Healthy() bool
 	View() *store.View
+	Record() store.Member
 	Database() *v3db.Database
 	ReadBarrier(ctx context.Context) error
 	Do(ctx context.Context, c store.Command) (store.Result, error)
@@ -57,10 +58,14 @@ func (g *Migration) Resumed() {
 
 // MayVote says why a new member must not start as a voter.
 func (g *Migration) MayVote() error {
-	if err := g.rightsDiffer(); err != nil {
+	switch err := g.rightsDiffer(); {
+	case err == nil:
+		return nil
+	case g.cluster.BesideOldEtcd():
+		return fmt.Errorf("%w. Remove this member, or start etcd in its place", err)
+	default:
 		return fmt.Errorf("%w. Remove this member, or start etcd in its place; a learner may join to try Pando", err)
 	}
-	return nil
 }
 
 // rightsDiffer returns an error if v3 authentication is on beside an etcd that checks it differently.
@@ -79,8 +84,12 @@ func (g *Migration) SetFlag(ctx context.Context) {
 			if !g.m.Insist(store.MarkBesideEtcd3()) {
 				return
 			}
+			limit := "serves the v2 API only with --enable-v2"
+			if g.cluster.BesideOldEtcd() {
+				limit = "refuses v3 writes"
+			}
 			g.log.Warn("etcd " + g.cluster.Etcd3() + " runs in this cluster: Pando keeps to what it can carry out " +
-				"until `pando migrate finish`, and serves the v2 API only with --enable-v2")
+				"until `pando migrate finish`, and " + limit)
 		}
 		g.cluster.TrustLog()
 	}
@@ -108,9 +117,10 @@ func (g *Migration) Tend(ctx context.Context) (done bool) {
 	return true
 }
 
-// Compare is Etcd3.Compare for this member, while the cluster moves.
+// Compare is Etcd3.Compare for this member, while the cluster moves. etcd 3.2 and 3.3 have no route
+// for the comparison.
 func (g *Migration) Compare(ctx context.Context) error {
-	if !g.cluster.Migrating() {
+	if !g.cluster.Migrating() || g.cluster.BesideOldEtcd() {
 		return nil
 	}
 	return g.etcds.Compare(ctx, g.m.Database(), g.m.MemberID(), g.m.Voters())

@@ -28,10 +28,17 @@ func (p Program) IsEtcd3() bool {
 	return err == nil && v.Major >= 3 && p.Pando == ""
 }
 
-// atLeast reports whether a version is 3.4 or 3.5 with at least that patch level.
-func atLeast(version string, of34, of35 int64) bool {
+// OldestLive has the oldest release of each minor version beside which Pando can run.
+var OldestLive = map[string]string{"3.2": "3.2.10", "3.3": "3.3.0", "3.4": "3.4.4", "3.5": "3.5.3"}
+
+// oldestWithRights is OldestLive for a cluster with v3 authentication.
+var oldestWithRights = map[string]string{"3.4": "3.4.44", "3.5": "3.5.30"}
+
+// atLeast reports whether a version is one of the releases in a table, or a later patch.
+func atLeast(version string, oldest map[string]string) bool {
 	v, err := semver.NewVersion(version)
-	return err == nil && v.Major == 3 && (v.Minor == 4 && v.Patch >= of34 || v.Minor == 5 && v.Patch >= of35)
+	release, listed := oldest[compat.Minor(version)]
+	return err == nil && listed && v.Patch >= semver.New(release).Patch
 }
 
 // Refusal says why Pando cannot run beside an etcd 3 of that version in a cluster of that version.
@@ -44,8 +51,8 @@ func Refusal(version, cluster string) error {
 	case v.Major > 3 || v.Minor >= 6:
 		return errors.New("etcd 3.6 and later do not survive Pando's entries, so all members have to change " +
 			"together: stop them all, then start Pando on each. To go back here, start etcd again")
-	case !atLeast(version, 4, 3):
-		return errors.New("only etcd 3.4.4, 3.5.3 and their later patches can run beside Pando: " +
+	case !atLeast(version, OldestLive):
+		return errors.New("only etcd 3.2.10, 3.3.0, 3.4.4, 3.5.3 and their later patches can run beside Pando: " +
 			"upgrade etcd, or stop all members and start Pando on each")
 	case compat.Minor(cluster) == "3.0":
 		return errors.New("the cluster's version is 3.0 until each of its first members has run etcd. " + etcdFirst)
@@ -59,7 +66,7 @@ const etcdFirst = "Bootstrap the cluster with etcd alone, then replace one membe
 
 // ChecksRights reports whether an etcd checks the rights of v3 users as Pando does. An earlier one
 // carries out some transactions that Pando refuses.
-func ChecksRights(version string) bool { return atLeast(version, 44, 30) }
+func ChecksRights(version string) bool { return atLeast(version, oldestWithRights) }
 
 // ErrRights is the reason for refusing v3 authentication beside an etcd that fails ChecksRights.
 var ErrRights = errors.New("with v3 authentication, etcd before 3.4.44 and 3.5.30 carries out requests that Pando refuses: " +

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/compat"
 	"pando/internal/peers/peer"
 	"pando/internal/wait"
 	"pando/store"
@@ -24,8 +25,9 @@ const joinRounds = 10
 
 // Arrival describes a member that is about to join a cluster or to take over etcd's directory.
 type Arrival struct {
-	Others []store.Member
-	Joins  bool // it has no data yet
+	Others   []store.Member
+	Joins    bool   // it has no data yet
+	Database string // etcd's file, unless the member joins
 	// NeedsRights is true if the member votes and v3 authentication is known to be on.
 	NeedsRights bool
 }
@@ -49,6 +51,12 @@ func (e *Etcd3) Survey(ctx context.Context, s Arrival) error {
 		if !s.Joins || !late || slices.ContainsFunc(programs, func(p finding) bool { return p.Server != "" }) {
 			break
 		}
+	}
+	// Once a move has begun, v3 keys that somebody has written at an etcd do not hold it up.
+	begun := slices.ContainsFunc(programs, func(p finding) bool { return p.Migrating })
+	old := slices.IndexFunc(programs, func(p finding) bool { return p.IsEtcd3() && compat.IsOldEtcd(p.Server) })
+	if old >= 0 && programs[old].refusal == nil && !begun && !s.Joins {
+		programs[old].refusal = storedUse(s.Database).Refusal()
 	}
 	if i := slices.IndexFunc(programs, func(p finding) bool { return p.refusal != nil }); i >= 0 {
 		return fmt.Errorf("member %s runs etcd %s, and Pando does not start beside it; nothing was changed: %w",
@@ -102,6 +110,8 @@ func (e *Etcd3) surveyOne(ctx context.Context, m store.Member, s Arrival) (Progr
 		return p, errors.New("a downgrade is under way: complete or cancel it first")
 	case e.o.LeaseCheckpoints:
 		return p, ErrCheckpoints
+	case s.NeedsRights && compat.IsOldEtcd(p.Server):
+		return p, V3Use{Auth: true}.Refusal()
 	case s.NeedsRights && !ChecksRights(p.Server):
 		return p, fmt.Errorf("%w. A learner may join to try Pando", ErrRights)
 	}

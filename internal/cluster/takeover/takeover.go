@@ -55,7 +55,7 @@ func (t *Restrictions) Inherit(fresh bool) {
 func (t *Restrictions) report(v *store.View) {
 	switch {
 	case t.Guard.Serves(v, access.WithV2):
-	case t.Cluster.Migrating() && !t.Config.APIs.V2Off:
+	case t.Cluster.V2NeedsFlag() && !t.Config.APIs.V2Off:
 		t.Log.Warn("the v2 API is off while etcd 3 may be a member, as in etcd; --enable-v2 turns it on")
 	case access.HasV2Keys(v):
 		t.Log.Warn("the v2 API is off, and its keys are not served; --enable-v2 turns it on")
@@ -107,7 +107,7 @@ func (t *Restrictions) Persist(ctx context.Context) bool {
 
 // Restricts tells a handshake whether a restriction is in force. A client's waits for Inherit. A
 // peer's cannot, because the member needs its peers to catch up: until then the answer is yes
-// wherever etcd 3 has left a trace.
+// wherever etcd 3 has left a trace, unless a running etcd is known to enforce nothing.
 func (t *Restrictions) Restricts(ctx context.Context, r access.Restriction) bool {
 	ofClients := r == access.ClientCertificates
 	for ofClients && ctx.Err() == nil && !wait.Closed(t.Member.Guarded()) && !t.Member.FarBehind() {
@@ -117,5 +117,8 @@ func (t *Restrictions) Restricts(ctx context.Context, r access.Restriction) bool
 	if holds := t.Guard.Restricts(v, r); holds || known {
 		return holds
 	}
-	return ofClients || t.Cluster.Heard() || t.TakenOver || access.LastRunByEtcd34(v, t.Member.MemberID())
+	if t.Cluster.Heard() {
+		return ofClients || !t.Cluster.BesideOldEtcd()
+	}
+	return ofClients || t.TakenOver || access.LastRunByEtcd34(v, t.Member.MemberID())
 }

@@ -16,13 +16,17 @@ func restrictionsOf(m *inprocess.Member) *Restrictions {
 
 func TestRestrictionsHaveNoGap(t *testing.T) {
 	for name, c := range map[string]struct {
-		version     string // of the etcd that ran the member; "" for an empty directory
-		heard, want bool
+		version string // of the etcd that ran the member; "" for an empty directory
+		heard   string // the version of a running etcd
+		want    bool
 	}{
 		"new cluster":      {},
 		"after etcd 2.3":   {version: "2.3.0"},
 		"after etcd 3.4":   {version: "3.4.0", want: true},
-		"joining etcd 3.5": {heard: true, want: true},
+		"joining etcd 3.5": {heard: "3.5.13", want: true},
+		"after etcd 3.3":   {version: "3.3.0"},
+		"beside etcd 3.3":  {version: "3.3.0", heard: "3.3.25"},
+		"joining etcd 3.2": {heard: "3.2.21"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := inprocess.Start(t)
@@ -30,8 +34,8 @@ func TestRestrictionsHaveNoGap(t *testing.T) {
 				m.Publish(inprocess.First, store.LevelEtcd)
 				m.Put("/0/version", c.version)
 			}
-			if c.heard {
-				m.Compat.Hear("3.5.13")
+			if c.heard != "" {
+				m.Compat.Hear(c.heard)
 			}
 			ended, cancel := context.WithCancel(t.Context())
 			cancel()
@@ -51,5 +55,15 @@ func TestRestrictionsHaveNoGap(t *testing.T) {
 			r = restrictionsOf(m)
 			expect("from the log alone", c.want)
 		})
+	}
+}
+
+func TestV2KeepsEtcdsDefaultDuringAMove(t *testing.T) {
+	m := inprocess.Start(t)
+	for version, want := range map[string]bool{"3.2.21": true, "3.3.25": true, "3.4.23": false} {
+		m.Compat.Hear(version)
+		if got := restrictionsOf(m).Serves(m.View(), access.WithV2); got != want {
+			t.Errorf("beside etcd %s, v2 is served: %t", version, got)
+		}
 	}
 }

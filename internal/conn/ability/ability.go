@@ -40,6 +40,9 @@ type SpaceAsker interface {
 	PeerNeedsCompaction(ctx context.Context) bool
 }
 
+// LiveMover is a v3.Etcd3 that tells a live move from a stopped move whose last member has not started.
+type LiveMover interface{ Migrating() bool }
+
 // DepartureTeller is a response of package front, whose requests have a context that never ends.
 type DepartureTeller interface {
 	// ClientLeft reports whether the client has closed its side of the connection.

@@ -127,7 +127,7 @@ func (g *Guard) passwordsV3() bool { return g.o.V3 != nil && g.o.V3.Enabled() }
 
 // Serves reports whether routes of a kind exist.
 func (g *Guard) Serves(v *store.View, kind Served) bool {
-	if kind == Always || g.o.V2On || !g.o.V2Off && !g.Restricts(v, NoV2) && !g.o.Cluster.Migrating() {
+	if kind == Always || g.o.V2On || (!g.o.V2Off && !g.Restricts(v, NoV2) && !g.o.Cluster.V2NeedsFlag()) {
 		return true
 	}
 	return kind == WithV2Users && v.AuthEnabled() && !g.passwordsV3()

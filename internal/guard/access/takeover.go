@@ -65,6 +65,9 @@ func (g *Guard) Restricts(v *store.View, r Restriction) bool {
 // or runs beside it. It returns the restrictions that are not recorded yet. The caller records them
 // before the member publishes its attributes, because afterwards the takeover is not new any more.
 func (g *Guard) Inherit(member uint64) []Restriction {
+	if g.o.Cluster.BesideOldEtcd() { // which enforces none of the restrictions
+		return nil
+	}
 	v := g.o.Member.View()
 	self, _ := v.Member(member)
 	joinsEtcd := self.Name == "" && v.BesideEtcd3() // it may have the keys, and reach no member

@@ -97,6 +97,8 @@ func (cs *Changes) proposeAsEtcd3(ctx context.Context, c change) error {
 	node, learners := cs.m.AsOf(c.AsOf), cs.m.Learners()
 	member := config.MemberContext(c.ID, "", c.PeerURLs)
 	switch {
+	case cs.m.Compat.BesideOldEtcd() && (c.Standby || c.Method == methodPromote):
+		return errOldEtcdLearner
 	case c.Method == http.MethodDelete && slices.Equal(cs.m.Voters(), []uint64{c.ID}):
 		return raft.ErrLastMember // an etcd that leads would take it, and end
 	case c.Method == http.MethodDelete:

@@ -42,6 +42,8 @@ var (
 	errChosenVoters   = outcome.New(outcome.Conflict, "the member is a read replica, and this cluster chooses its voters itself: see --voters")
 	// After such a change, etcd 3.4 and early 3.5 forget that a member is a learner.
 	errLearnerURLs = outcome.New(outcome.Conflict, "while etcd is a member, a learner's peer URLs cannot change: remove it, and add it again")
+	// These versions panic over the entry that adds a learner.
+	errOldEtcdLearner = outcome.New(outcome.Conflict, "etcd 3.2 or 3.3 may be a member, and has no learners. See `pando migrate status`")
 )
 
 // knownByStatus are the kinds that have a status of their own. All others are sent as 409.

@@ -39,6 +39,13 @@ func (m *Machine) besideEtcd3() bool {
 	return beside && !m.oldRules()
 }
 
+// etcdRulesForV3 is besideEtcd3 for a v3 entry. A stopped move from etcd 3.2 or 3.3 has no mark, and
+// keeps Pando's rules, because members of releases up to 1.8 apply the same entries by those rules.
+func (m *Machine) etcdRulesForV3() bool {
+	_, marked := m.store.BesideEtcd3()
+	return m.besideEtcd3() && (marked || !compat.IsOldEtcd(m.store.ClusterVersion()))
+}
+
 // etcdSetsVersion is the entry by which etcd 3.6 sets the cluster's version.
 const etcdSetsVersion = "cluster_version_set"
 

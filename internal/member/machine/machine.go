@@ -91,7 +91,7 @@ func New(o Options) *Machine {
 		o.V3.Witness = m.witness
 		o.Store.Witness(m.witness.changedV2)
 	}
-	o.V3.EtcdRules = m.besideEtcd3
+	o.V3.EtcdRules = m.etcdRulesForV3
 	m.v3 = v3db.New(o.Database, sharing, o.V3)
 	m.v3State = m.v3
 	return m

@@ -28,7 +28,7 @@ func (s *Start) beforeTakeOver(ctx context.Context, n Network, database string) 
 	if self < 0 {
 		self = slices.IndexFunc(members, func(m store.Member) bool { return m.Name == s.Config.Name })
 	}
-	start := etcd3.Arrival{Others: members, NeedsRights: auth}
+	start := etcd3.Arrival{Others: members, Database: database, NeedsRights: auth}
 	if self >= 0 {
 		start.NeedsRights = auth && members[self].Role != store.RoleStandby
 		start.Others = slices.Delete(members, self, self+1)

@@ -1,0 +1,96 @@
+package etcd3
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+
+	"pando/internal/datadir"
+	"pando/store"
+	"pando/test/harness/fixtures"
+	"pando/test/harness/inprocess"
+)
+
+var etcd33 = Program{Server: "3.3.25", Cluster: "3.3.0"}
+
+// beside returns the Etcd3 of a member whose peers, from the ID 2 on, run these programs.
+func beside(t *testing.T, m *inprocess.Member, programs ...Program) (e *Etcd3, others []store.Member) {
+	hosts := inprocess.Hosts{}
+	for i, p := range programs {
+		id := uint64(i + 2)
+		port := http.NewServeMux()
+		port.HandleFunc("/version", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, p) })
+		port.HandleFunc(hashPath, func(http.ResponseWriter, *http.Request) { t.Error("etcd 3.3 was asked for a hash") })
+		hosts[fmt.Sprintf("m%d.invalid:2380", id)] = port
+		others = append(others, store.Member{ID: id, PeerURLs: inprocess.URLs(id)})
+	}
+	return New(Options{Cluster: m.Compat, Member: m, Client: hosts.Client(), Logger: m.Log}), others
+}
+
+// expect requires an error with a text, or no error if the text is empty.
+func expect(t *testing.T, what string, err error, text string) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(err), cmp.Or(text, "<nil>")) {
+		t.Errorf("%s: %v, want %q", what, err, text)
+	}
+}
+
+func TestSurveyBesideOldEtcd(t *testing.T) {
+	m := inprocess.Start(t)
+	database := func(archive, dir string) string {
+		return datadir.InMember(fixtures.Unpack(t, archive)+dir, datadir.Snap, datadir.Database)
+	}
+	used, unused := database("etcd-3.3.15-both.tar.gz", "/data"), database("etcd-3.4.23-v2-datadir.tar.gz", "/snap")
+	moving := Program{Server: "3.3.0", Cluster: "3.3.0", Pando: "1.9.0", Migrating: true}
+	stopped := Program{Server: "3.3.0", Cluster: "3.3.0", Pando: "1.9.0"}
+	for name, c := range map[string]struct {
+		arrival Arrival
+		peers   []Program
+		refusal string
+	}{
+		"only v2":        {Arrival{Database: unused}, []Program{etcd33}, ""},
+		"v3 in use":      {Arrival{Database: used}, []Program{stopped, etcd33}, "v3 API is not in use"},
+		"a stopped move": {Arrival{Database: used, NeedsRights: true}, []Program{stopped}, ""},
+		"a begun move":   {Arrival{Database: used}, []Program{moving, etcd33}, ""},
+		"passwords":      {Arrival{Database: used, NeedsRights: true}, []Program{moving, etcd33}, "authentication is on"},
+		"an early patch": {Arrival{Database: unused}, []Program{{Server: "3.2.9", Cluster: "3.2.0"}}, "only etcd 3.2.10"},
+	} {
+		e, others := beside(t, m, c.peers...)
+		c.arrival.Others = others
+		expect(t, name, e.Survey(t.Context(), c.arrival), c.refusal)
+	}
+}
+
+// TestNoMoveFromOldEtcdBeginsWhileV3IsInUse covers an etcd that connects late, and a Pando that has caught up.
+func TestNoMoveFromOldEtcdBeginsWhileV3IsInUse(t *testing.T) {
+	m, ctx := inprocess.Serving(t), t.Context()
+	_, err := m.Do(ctx, store.Command{Method: store.MethodPut, Path: "/0/version", Val: "3.3.0", OpensV3: true})
+	inprocess.Must(t, err)
+	m.Add(2)
+	m.Publish(2, store.LevelEtcd)
+	e, _ := beside(t, m, etcd33)
+	g := NewMigration(e, m)
+	after := func(r *pb.InternalRaftRequest, refusal string) {
+		t.Helper()
+		r.Header = &pb.RequestHeader{ID: m.NextID()}
+		data, _ := proto.Marshal(r)
+		_, _, err := m.Propose(ctx, r.Header.ID, data)
+		inprocess.Must(t, err)
+		m.Compat.TrustLog()
+		expect(t, "a late etcd", e.Admit(ctx, 2, etcd33.Server), refusal)
+		expect(t, "the beginning", g.MayBegin(ctx), refusal)
+	}
+	put := &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k")}}
+	after(put, "has v3 keys")
+	after(&pb.InternalRaftRequest{DeleteRange: &pb.DeleteRangeRequest{Key: []byte("k")}}, "")
+	after(&pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 1, TTL: 600}}, "has leases")
+	after(&pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: 1}}, "")
+	g.SetFlag(ctx)
+	after(put, "")
+	inprocess.Must(t, g.Compare(ctx))
+}
