@@ -120,7 +120,7 @@ func adminCommands() []*command {
 			example: "pando top\npando top --once -o json"},
 		{name: "migrate check", words: "[-- ETCD-FLAG ...]", about: "say how a cluster of etcd can move to Pando; changes nothing", define: admincmd.MigrateCheck, long: true,
 			example: "pando migrate check --endpoints http://10.0.0.1:2379\npando migrate check --data-dir /var/lib/etcd/default --config-file /etc/etcd.yaml"},
-		{name: "migrate status", about: "show which members run etcd, and when their keys last agreed", define: admincmd.MigrateStatus, long: true},
+		{name: "migrate status", about: "show which members run etcd, and compare the members' keys", define: admincmd.MigrateStatus, long: true},
 		{name: "migrate finish", about: "end a live move: no etcd can be a member any more", define: admincmd.MigrateFinish, long: true},
 		{name: "member list", about: "list the members", define: noFlags(admincmd.MemberList), plain: true},
 		{name: "member add", words: "NAME PEER-URL", about: "make room for a new member, and say how to start it", define: noFlags(admincmd.MemberAdd), plain: true},

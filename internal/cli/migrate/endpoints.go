@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -17,7 +18,9 @@ import (
 	"pando/client"
 	"pando/internal/cli/v3conn"
 	"pando/internal/cluster/etcd3"
+	"pando/internal/compat"
 	"pando/internal/endpoint"
+	"pando/internal/peers/peer"
 )
 
 // asker reads from the client ports of a cluster.
@@ -47,7 +50,7 @@ func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 	if strings.HasPrefix(version.Server, "2.") {
 		_, err = a.do(ctx, http.MethodGet, endpoint+"/v2/members", &v2)
 	} else {
-		v2.Members, f.V3Auth, err = a.askV3(ctx, endpoint)
+		v2.Members, err = a.askV3(ctx, endpoint, &f)
 	}
 	if err != nil {
 		return f, fmt.Errorf("cannot list the members: %w", err)
@@ -60,16 +63,22 @@ func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 	if err != nil {
 		return f, err
 	}
-	for _, m := range v2.Members {
-		if len(v2.Members) == 1 { // its URL may lead to another single server, which has the same IDs
-			m.ClientURLs = []string{endpoint}
-		}
-		found := Member{Name: cmp.Or(m.Name, m.ID)}
-		if at, err := ask.Find(ctx, m.ClientURLs, origin.Peer(m.ID)); err == nil {
-			found = a.identify(ctx, found, at)
-		}
-		f.Members = append(f.Members, found)
+	if len(v2.Members) == 1 { // its URL may lead to another single server, which has the same IDs
+		v2.Members[0].ClientURLs = []string{endpoint}
 	}
+	var inside atomic.Bool
+	f.Members = peer.Each(v2.Members, func(m listed) Member {
+		found := Member{Name: cmp.Or(m.Name, m.ID)}
+		at, err := ask.Locate(ctx, m.ClientURLs, cfg.Endpoints, origin.Peer(m.ID))
+		if err != nil {
+			return found
+		}
+		if slices.Contains(m.ClientURLs, at) {
+			inside.Store(true)
+		}
+		return a.identify(ctx, found, at)
+	})
+	f.Outside = !inside.Load()
 	slices.SortFunc(f.Members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 	return f, nil
 }
@@ -111,37 +120,56 @@ func (a asker) do(ctx context.Context, method, url string, into any) (status int
 	return answer.Code, json.Unmarshal(answer.Body, into)
 }
 
-// askV3 lists the members by gRPC, and finds out whether a stranger may read. It logs in only if the
-// list is not to be had otherwise, because a login is an entry in the log.
-func (a asker) askV3(ctx context.Context, endpoint string) (members []listed, auth bool, err error) {
+// askV3 lists the members by gRPC, and adds to the facts how v3 is used. It logs in only if the list
+// is not to be had otherwise, because a login is an entry in the log.
+func (a asker) askV3(ctx context.Context, endpoint string, f *Facts) (members []listed, err error) {
 	cfg := clientv3.Config{Endpoints: []string{endpoint}, TLS: a.cfg.TLS, Context: ctx, Logger: zap.NewNop()}
 	stranger, err := clientv3.New(cfg)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	defer stranger.Close()
 	// With authentication off this fails as such. It needs no rights, and is right with a certificate too.
 	_, err = stranger.Authenticate(ctx, "", "")
-	if auth = errors.Is(err, rpctypes.ErrAuthFailed); !auth && !errors.Is(err, rpctypes.ErrAuthNotEnabled) {
-		return nil, false, fmt.Errorf("cannot tell whether authentication is on: %w", err)
+	f.V3Auth = errors.Is(err, rpctypes.ErrAuthFailed)
+	if !f.V3Auth && !errors.Is(err, rpctypes.ErrAuthNotEnabled) {
+		return nil, fmt.Errorf("cannot tell whether authentication is on: %w", err)
+	}
+	if compat.IsOldEtcd(f.ClusterVersion) && !f.V3Auth {
+		if err := askV3Data(ctx, stranger, f); err != nil {
+			return nil, fmt.Errorf("cannot tell whether the v3 API is in use: %w", err)
+		}
 	}
 	list, err := stranger.MemberList(ctx)
-	if err != nil && auth && a.cfg.Username != "" {
+	if err != nil && f.V3Auth && a.cfg.Username != "" {
 		cfg.Username, cfg.Password = a.cfg.Username, a.cfg.Password
 		user, failed := clientv3.New(cfg)
 		if failed != nil {
-			return nil, auth, failed
+			return nil, failed
 		}
 		defer user.Close()
 		list, err = user.MemberList(ctx)
 	}
 	if errors.Is(err, rpctypes.ErrUserEmpty) {
-		return nil, auth, errors.New("authentication is on: give --username")
+		return nil, errors.New("authentication is on: give --username")
 	} else if err != nil {
-		return nil, auth, err
+		return nil, err
 	}
 	for _, m := range list.Members {
 		members = append(members, listed{fmt.Sprintf("%x", m.ID), m.Name, m.ClientURLs})
 	}
-	return members, auth, nil
+	return members, nil
+}
+
+// askV3Data finds out whether there are v3 keys or leases.
+func askV3Data(ctx context.Context, c *clientv3.Client, f *Facts) error {
+	keys, err := c.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly())
+	if err != nil {
+		return err
+	}
+	f.V3Keys = keys.Count > 0
+	leases, err := c.Leases(ctx)
+	f.LeasesUnknown = err != nil
+	f.V3Leases = err == nil && len(leases.Leases) > 0
+	return nil
 }

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -23,30 +24,46 @@ func TestJudge(t *testing.T) {
 		}
 		return f
 	}
+	outside := running("3.5.0", false, "3.5.33", "")
+	outside.Outside = true
 	for name, c := range map[string]struct {
 		facts Facts
 		want  Way
 		says  string
 	}{
-		"2.3":               {running("2.3.0", false, "2.3.8"), Live, ""},
-		"3.3":               {running("3.3.0", false, "3.3.15"), Stopped, "no other version"},
-		"3.4":               {running("3.4.0", false, "3.4.4", "3.4.23"), Live, ""},
-		"early 3.4":         {running("3.4.0", false, "3.4.3"), Stopped, "3.4.4"},
-		"early 3.5":         {running("3.5.0", false, "3.5.33", "3.5.2"), Stopped, "3.5.2"},
-		"3.6":               {running("3.6.0", false, "3.6.4"), Stopped, "no other version"},
-		"an upgrade":        {running("3.4.0", false, "3.4.23", "3.5.33"), Stopped, "upgrade"},
-		"old rights":        {running("3.4.0", true, "3.4.23"), Stopped, "learner may join"},
-		"new rights":        {running("3.5.0", true, "3.5.30"), Live, ""},
-		"a silent member":   {running("3.5.0", false, "3.5.33", ""), Live, "replace it first"},
-		"silent in 2.3":     {running("2.3.0", false, "2.3.8", "2.3.8", ""), Live, "replace it first"},
-		"silent, and early": {running("3.5.0", false, "3.5.2", ""), Stopped, "3.5.2"},
-		"silent, and begun": {running("3.5.0", false, "3.5.33", "pando", ""), Begun, "replace it first"},
-		"2.3's directory":   {Facts{ClusterVersion: "2.3.0", Members: []Member{{Name: "m"}}}, Live, ""},
-		"begun":             {running("3.4.0", false, "3.4.23", "pando"), Begun, ""},
-		"a directory":       {Facts{ClusterVersion: "3.4.0", V3Auth: true}, Live, "3.4.44"},
-		"damage":            {Facts{Obstacles: []string{"the log is damaged"}}, Impossible, "damaged"},
-		"lease checkpoints": {configured("--experimental-enable-lease-checkpoint"), Stopped, "checkpoints"},
-		"v2 in v3":          {configured("--experimental-enable-v2v3=/v2"), Impossible, "v2v3"},
+		"2.3":                {running("2.3.0", false, "2.3.8"), Live, ""},
+		"3.1":                {running("3.1.0", false, "3.1.16"), Stopped, "no other version"},
+		"early 3.2":          {running("3.2.0", false, "3.2.9", "3.2.10"), Stopped, "3.2.9"},
+		"3.2":                {running("3.2.0", false, "3.2.10", "3.2.32"), Live, ""},
+		"3.3":                {running("3.3.0", false, "3.3.0", "3.3.25"), Live, ""},
+		"3.3 with passwords": {running("3.3.0", true, "3.3.25"), Stopped, "v3 authentication is on"},
+		"3.3 with keys":      {Facts{ClusterVersion: "3.3.0", V3Keys: true}, Stopped, "has v3 keys"},
+		"3.3 with leases":    {Facts{ClusterVersion: "3.3.0", V3Leases: true}, Stopped, "has leases"},
+		"3.2's leases":       {Facts{Running: true, ClusterVersion: "3.2.0", LeasesUnknown: true}, Live, "add --data-dir"},
+		"3.2's directory":    {Facts{ClusterVersion: "3.2.0"}, Live, "at least etcd 3.2.10"},
+		"3.4 with keys":      {Facts{Running: true, ClusterVersion: "3.4.0", V3Keys: true}, Live, ""},
+		"all are silent":     {running("3.4.0", true, "", "", ""), Unknown, "could not ask m, m and m"},
+		"most are silent":    {running("3.4.0", false, "3.4.23", "", ""), Unknown, "could not ask m and m"},
+		"two of five":        {running("3.4.0", false, "3.4.23", "3.4.23", "3.4.23", "", ""), Live, "replace it first"},
+		"one rules it out":   {running("3.4.0", true, "3.4.23", "", ""), Stopped, "3.4.44"},
+		"from outside":       {outside, Unknown, "could not ask m."},
+		"3.4":                {running("3.4.0", false, "3.4.4", "3.4.23"), Live, ""},
+		"early 3.4":          {running("3.4.0", false, "3.4.3"), Stopped, "3.4.4"},
+		"early 3.5":          {running("3.5.0", false, "3.5.33", "3.5.2"), Stopped, "3.5.2"},
+		"3.6":                {running("3.6.0", false, "3.6.4"), Stopped, "no other version"},
+		"an upgrade":         {running("3.4.0", false, "3.4.23", "3.5.33"), Stopped, "upgrade"},
+		"old rights":         {running("3.4.0", true, "3.4.23"), Stopped, "learner may join"},
+		"new rights":         {running("3.5.0", true, "3.5.30"), Live, ""},
+		"a silent member":    {running("3.5.0", false, "3.5.33", ""), Live, "replace it first"},
+		"silent in 2.3":      {running("2.3.0", false, "2.3.8", "2.3.8", ""), Live, "replace it first"},
+		"silent, and early":  {running("3.5.0", false, "3.5.2", ""), Stopped, "3.5.2"},
+		"silent, and begun":  {running("3.5.0", false, "3.5.33", "pando", ""), Begun, "replace it first"},
+		"2.3's directory":    {Facts{ClusterVersion: "2.3.0", Members: []Member{{Name: "m"}}}, Live, ""},
+		"begun":              {running("3.4.0", false, "3.4.23", "pando"), Begun, ""},
+		"a directory":        {Facts{ClusterVersion: "3.4.0", V3Auth: true}, Live, "3.4.44"},
+		"damage":             {Facts{Obstacles: []string{"the log is damaged"}}, Impossible, "damaged"},
+		"lease checkpoints":  {configured("--experimental-enable-lease-checkpoint"), Stopped, "checkpoints"},
+		"v2 in v3":           {configured("--experimental-enable-v2v3=/v2"), Impossible, "v2v3"},
 	} {
 		r := Judge(c.facts)
 		if reasons := strings.Join(r.Reasons, "\n"); r.Move != c.want || !strings.Contains(reasons, c.says) || c.says == "" && reasons != "" || r.Next == "" {
@@ -66,5 +83,15 @@ func TestSingleServerNeedsNoLearner(t *testing.T) {
 	r := Judge(Facts{Running: true, ClusterVersion: "3.4.0", Members: []Member{{Name: "m", Version: "3.4.23"}}})
 	if r.Next != nextRestart || strings.Contains(strings.Join(r.Differences, "\n"), "migrate finish") {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestOldEtcdGetsNoAdviceForLaterVersions(t *testing.T) {
+	members := []Member{{Name: "a", Version: "3.3.25"}, {Name: "b", Version: "3.3.25"}}
+	for _, auth := range []bool{false, true} {
+		report := fmt.Sprint(Judge(Facts{Running: true, ClusterVersion: "3.3.0", Members: members, V3Auth: auth}))
+		if strings.Contains(report, "learner") || strings.Contains(report, "--enable-v2") {
+			t.Error(report)
+		}
 	}
 }

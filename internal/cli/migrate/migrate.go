@@ -1,9 +1,11 @@
-// Package migrate says how a cluster of etcd can move to Pando: live, stopped or not at all. It only
-// reads, and judges by the rules that a starting member applies (package etcd3).
+// Package migrate says how a cluster of etcd can move to Pando: live, stopped or not at all. It judges
+// by the rules that a starting member applies (package etcd3). During a live move, it compares the
+// members' v2 keys. It only reads.
 //
 //	migrate.go    the facts about a cluster, and the report
 //	judge.go      from the facts to the report
 //	endpoints.go  the facts, from running members
+//	compare.go    the comparison of the v2 keys
 package migrate
 
 import "pando/config"
@@ -13,8 +15,12 @@ type Facts struct {
 	ClusterVersion string // such as "3.4.0"; "" if it has none
 	Members        []Member
 	Running        bool // the members were asked; otherwise a directory was read
-	V3Auth         bool
-	V2Keys         bool
+	// Outside says that no member answered at a URL that it advertises.
+	Outside bool
+	V3Auth  bool
+	// V3Keys and V3Leases matter only for etcd 3.2 and 3.3. A running 3.2 cannot list its leases.
+	V3Keys, V3Leases, LeasesUnknown bool
+	V2Keys                          bool
 	// Config is etcd's configuration as Pando reads it, nil if none was given or it is refused.
 	Config *config.Config
 	// Obstacles are errors that would keep Pando from starting.
@@ -36,7 +42,8 @@ const (
 	Live       Way = "live"
 	Stopped    Way = "stopped"
 	Impossible Way = "not at all"
-	Begun      Way = "begun" // a member runs Pando already
+	Begun      Way = "begun"   // a member runs Pando already
+	Unknown    Way = "unknown" // too few members could be asked
 )
 
 // Report is the answer of `pando migrate check`.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/url"
 	"slices"
+	"strings"
 
 	"pando/client"
 	"pando/internal/cli/v3conn"
@@ -15,7 +16,8 @@ import (
 type Roster struct {
 	Members []client.Member // as the first endpoint of cfg lists them
 	cfg     client.Config
-	origin  identity.Server // who answers at that endpoint
+	given   []string        // all endpoints that the user gave
+	origin  identity.Server // who answers at the endpoint of cfg
 	ask     identity.Ask
 }
 
@@ -25,7 +27,7 @@ func ReadRoster(ctx context.Context, c *client.Client) (r Roster, err error) {
 		return r, err
 	}
 	r.cfg = c.Config()
-	r.cfg.Endpoints = c.Endpoints()[:1]
+	r.given, r.cfg.Endpoints = r.cfg.Endpoints, c.Endpoints()[:1]
 	if u, err := url.Parse(r.cfg.Endpoints[0]); err == nil && u.User != nil {
 		r.cfg.Username = u.User.Username()
 		r.cfg.Password, _ = u.User.Password()
@@ -41,13 +43,17 @@ func (r Roster) at(endpoint string) (*client.Client, error) {
 	return client.New(r.cfg)
 }
 
-// Reach returns a client of a URL at which the member itself answers.
+// Reach returns a client of a URL at which the member itself answers. A password that the user
+// gave for an https endpoint goes to no advertised http URL.
 func (r Roster) Reach(ctx context.Context, m client.Member) (*client.Client, error) {
 	urls := m.ClientURLs
-	if m.ID == r.origin.Member { // behind a mapped port this is the only way
-		urls = slices.Concat(urls, r.cfg.Endpoints)
+	if r.cfg.Username != "" && strings.HasPrefix(r.cfg.Endpoints[0], "https:") {
+		urls = slices.DeleteFunc(slices.Clone(urls), func(u string) bool { return strings.HasPrefix(u, "http:") })
 	}
-	endpoint, err := r.ask.Find(ctx, urls, r.origin.Peer(m.ID))
+	endpoint, err := r.ask.Locate(ctx, urls, r.given, r.origin.Peer(m.ID))
+	if err != nil && len(urls) < len(m.ClientURLs) {
+		return nil, errors.New("the password is not sent to a URL without TLS, unless --endpoints names that URL")
+	}
 	if err != nil {
 		return nil, err
 	}

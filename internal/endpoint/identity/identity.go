@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"pando/internal/endpoint"
 )
@@ -70,6 +71,25 @@ func (ask Ask) Find(ctx context.Context, endpoints []string, want Server) (strin
 			return endpoint, nil
 		} else if i == 0 {
 			failure = fmt.Errorf("%s: %w", endpoint, err)
+		}
+	}
+	return "", failure
+}
+
+// Locate is Find for a member's advertised URLs. If none leads to the member, as behind a mapped port,
+// Locate also tries the endpoints that the user gave. Such an endpoint has to name the member's ID.
+func (ask Ask) Locate(ctx context.Context, advertised, given []string, want Server) (string, error) {
+	found, failure := ask.Find(ctx, advertised, want)
+	if failure == nil {
+		return found, nil
+	}
+	for _, endpoint := range given {
+		if slices.Contains(advertised, endpoint) {
+			continue
+		}
+		got, err := ask(ctx, endpoint)
+		if err == nil && got.Member == want.Member && want.Check(got) == nil {
+			return endpoint, nil
 		}
 	}
 	return "", failure

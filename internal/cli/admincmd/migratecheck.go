@@ -6,21 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	backups "pando/backup"
-	"pando/client"
 	"pando/config"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/migrate"
 	"pando/internal/cli/session"
-	"pando/internal/cli/v3conn"
 	"pando/internal/cluster/takeover"
 	"pando/internal/datadir"
 )
@@ -60,10 +56,15 @@ func MigrateCheck(f *flags.Set) session.Action {
 		facts.Config = cfg
 		report := migrate.Judge(facts)
 		err := s.Show(report, func() { printReport(s.Console, report) })
-		if err == nil && report.Move == migrate.Impossible {
+		switch {
+		case err != nil:
+			return err
+		case report.Move == migrate.Impossible:
 			return &exit.Error{Status: exit.StatusUsage}
+		case report.Move == migrate.Unknown:
+			return &exit.Error{Status: exit.StatusUnreachable}
 		}
-		return err
+		return nil
 	}
 }
 
@@ -91,7 +92,7 @@ func askCluster(ctx context.Context, s *session.Session) (migrate.Facts, error) 
 
 // readDirectory replays a data directory on a copy, as a takeover would, and adds what it says.
 func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
-	found, err := dir.Inspect(backups.Visitor{})
+	found, err := dir.Inspect(backups.Visitor{V3: func(string, int) { facts.V3Keys = true }})
 	if err != nil {
 		if _, missing := os.Stat(datadir.InMember(dir.DataDir)); errors.Is(missing, fs.ErrNotExist) {
 			err = errors.New("there is no folder member in it: give the directory of etcd's --data-dir")
@@ -100,6 +101,9 @@ func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 		return
 	}
 	facts.V2Keys = facts.V2Keys || found.Keys > 0
+	if found.V3 != nil {
+		facts.V3Leases, facts.LeasesUnknown = facts.V3Leases || found.V3.Leases > 0, false
+	}
 	if facts.Running {
 		return
 	}
@@ -128,6 +132,7 @@ func printReport(con *console.Console, r migrate.Report) {
 		migrate.Stopped:    "This cluster can move stopped, all members at once, but not live.",
 		migrate.Impossible: "This cluster cannot move as it is.",
 		migrate.Begun:      "This cluster runs Pando already.",
+		migrate.Unknown:    "There is no verdict, because too few members answer.",
 	}[r.Move])
 	for _, reason := range r.Reasons {
 		fmt.Fprintln(con.Out, "  -", reason)
@@ -136,83 +141,4 @@ func printReport(con *console.Console, r migrate.Report) {
 		fmt.Fprintln(con.Out, "What would behave differently (reference/compatibility.md has the rest):\n  -", strings.Join(r.Differences, "\n  - "))
 	}
 	fmt.Fprintln(con.Out, "Next:", r.Next)
-}
-
-// MigrateStatus prints how far a live move from etcd has come.
-func MigrateStatus(*flags.Set) session.Action { return migration((*client.Client).Migration) }
-
-// MigrateFinish ends a live move, after which no etcd can be a member.
-func MigrateFinish(*flags.Set) session.Action { return migration((*client.Client).FinishMigration) }
-
-// migration sends a request to the first of the endpoints that runs Pando, and prints the state.
-func migration(send func(*client.Client, context.Context) (client.Migration, error)) session.Action {
-	return func(ctx context.Context, s *session.Session, words []string) error {
-		if len(words) > 0 {
-			return exit.Usage("Error:  this command takes no arguments")
-		}
-		c, err := s.NewClient()
-		if err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
-		defer cancel()
-		var failed error
-		for _, endpoint := range c.Endpoints() {
-			if err := c.SetEndpoints([]string{endpoint}); err != nil {
-				return err
-			}
-			state, err := send(c, ctx)
-			refused, _ := errors.AsType[*client.Error](err)
-			switch {
-			case err == nil:
-				return s.Format.Print(s.Out, state, func() error { return printMigration(s.Console, state) })
-			case refused != nil && refused.Status == http.StatusNotFound:
-				failed = fmt.Errorf("%s does not run Pando 1.1 or later: give --endpoints a member that does, or see `pando migrate check`", endpoint)
-			case !v3conn.Unavailable(err):
-				return err
-			case failed == nil:
-				failed = exit.NoContact(err)
-			}
-		}
-		return failed
-	}
-}
-
-func printMigration(con *console.Console, m client.Migration) error {
-	table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "ID\tNAME\tROLE\tRUNS")
-	allPando := true
-	for _, member := range m.Members {
-		role, runs := "voter", cmp.Or(strings.TrimSpace(member.Program+" "+member.Version), "(no answer)")
-		if member.Learner {
-			role = "learner"
-		} else if member.Leader {
-			role = "leader"
-		}
-		if member.Refused != "" {
-			runs += ", kept out: " + member.Refused
-		}
-		allPando = allPando && member.Program == "pando"
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", member.ID, member.Name, role, runs)
-	}
-	if err := table.Flush(); err != nil {
-		return err
-	}
-	if at := m.Hashes.AgreedAt; !at.IsZero() {
-		fmt.Fprintf(con.Out, "The v3 keys last agreed with etcd's at %s, revision %d.\n", at.Format(time.RFC3339), m.Hashes.Revision)
-	} else if m.BesideEtcd && !allPando {
-		fmt.Fprintln(con.Out, "The v3 keys have not been found equal to etcd's since this member started.")
-	}
-	if len(m.Hashes.Differing) > 0 {
-		fmt.Fprintln(con.Out, "The v3 keys DIFFER from those of", strings.Join(m.Hashes.Differing, ", "))
-	}
-	switch {
-	case !m.BesideEtcd:
-		fmt.Fprintln(con.Out, "No live move from etcd 3 is under way. Any earlier move is finished.")
-	case allPando:
-		fmt.Fprintln(con.Out, "All members run Pando, and each can still go back to etcd. `pando migrate finish` ends that.")
-	default:
-		fmt.Fprintln(con.Out, "Members can be exchanged one at a time, in either direction.")
-	}
-	return nil
 }
