@@ -47,23 +47,39 @@ func (d day) etcdctl(commands ...string) {
 	}
 }
 
-func beginDay(t *testing.T) day {
+// startSecure starts a day's cluster, which has no passwords yet.
+func startSecure(t *testing.T, program cluster.Binary) day {
 	ca := certs.NewAuthority(t, "ca")
 	pair := ca.Sign(t, certs.Leaf{Name: "member"})
-	d := day{t, ca, cluster.Start(t, cluster.Options{
-		Size: 3, Direct: true, TLS: ca.Client(), PeerTLS: true,
+	return day{t, ca, cluster.Start(t, cluster.Options{
+		Size: 3, Binary: program, Direct: true, TLS: ca.Client(), PeerTLS: true,
 		Args: slices.Concat(pair.Flags(), pair.PeerFlags("--peer-trusted-ca-file", ca.File, "--peer-client-cert-auth")),
 	})}
+}
+
+func beginDay(t *testing.T) day {
+	d := startSecure(t, cluster.Binary{})
 	d.etcdctl("user add root:secret", "user grant-role root root", "user add patroni:secret", "role add patroni",
 		"role grant-permission patroni --prefix=true readwrite /service/", "user grant-role patroni patroni", "auth enable")
+	d.protectV2()
+	return d
+}
+
+func (d day) protectV2() {
 	d.pando("root", "user add root:secret", "role add service", "role grant service --path /service/* --readwrite",
 		"user add patroni:secret", "user grant patroni --roles service", "user add app:secret", "user grant app --roles service",
 		"role grant service --path /_locks/* --readwrite", "auth enable", "role remove guest")
-	return d
 }
 
 // startDatabase starts a Patroni of its own cluster, because the APIs have separate keys.
 func (d day) startDatabase(api string) *member {
+	m := d.newMember(api)
+	m.start()
+	return m
+}
+
+// newMember prepares a Patroni that connects with TLS.
+func (d day) newMember(api string) *member {
 	m := newMembers(d.t, api, strings.ReplaceAll(d.endpoints(), "https://", ""), 1)[0]
 	ca, err := os.ReadFile(d.ca.File)
 	must.Succeed(d.t, err)
@@ -72,7 +88,6 @@ func (d day) startDatabase(api string) *member {
 	must.Succeed(d.t, err)
 	secure := strings.Replace(string(settings), "  hosts:", "  protocol: https\n  cacert: "+m.Dir+"/ca.crt\n  hosts:", 1)
 	must.Succeed(d.t, os.WriteFile(m.file(), []byte(secure), 0o644))
-	m.start()
 	return m
 }
 

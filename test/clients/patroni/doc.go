@@ -6,4 +6,6 @@
 // A database also stays writable while the members of a running etcd are exchanged for Pandos.
 //
 // The test needs root, to give each PostgreSQL a process namespace that can be killed as a whole.
+//
+// An ordinary day with TLS, passwords and a rolling restart must leave no warning.
 package patroni

@@ -4,6 +4,7 @@ package patroni
 
 import (
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,6 +41,45 @@ func TestPatroniLiveMove(t *testing.T) {
 			t.Errorf("%s: the leader has stepped down: timeline %d, then %d", d.api.name(), timeline, d.timeline)
 		}
 	}
+}
+
+// TestPatroniMovesFromOldEtcdAndBack exchanges the three members of etcd 3.3 in both directions,
+// without `patronictl pause`.
+func TestPatroniMovesFromOldEtcdAndBack(t *testing.T) {
+	etcd := cluster.At(t, need.OldEtcd(t, "3.3"))
+	t.Parallel()
+	t.Run("plain", func(t *testing.T) {
+		etcds := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Binary: etcd})
+		d := newDatabase(t, etcds, v2{t, etcds}, 2)
+		d.moveThereAndBack(etcd, func() string { return d.pando("migrate", "status") })
+	})
+	t.Run("TLS and passwords", func(t *testing.T) {
+		secure := startSecure(t, etcd)
+		secure.protectV2()
+		secure.pando("root", "migrate check")
+		d := &database{t: t, pandos: secure.pandos, api: v2{t, secure.pandos}, members: []*member{secure.newMember("etcd")}}
+		d.moveThereAndBack(etcd, func() string { return server.Pando(t, secure.args("root", "migrate status")...) })
+	})
+}
+
+// moveThereAndBack requires that the primary keeps its lock and takes every write. status runs
+// `pando migrate status`.
+func (d *database) moveThereAndBack(etcd cluster.Binary, status func() string) {
+	d.bootstrap()
+	defer d.keepWriting()()
+	for _, program := range []cluster.Binary{cluster.At(d.t, ""), etcd} {
+		for i, m := range d.pandos.Members() {
+			m.Stop()
+			m.Become(program)
+			m.Launch() // Start would read a key without a password
+			server.Until(d.t, m.Name+" is healthy", m.Healthy)
+			d.awaitCycles(2)
+			if i < 2 {
+				server.Until(d.t, "equal keys", func() bool { return strings.Contains(status(), "agree on m0, m1 and m2") })
+			}
+		}
+	}
+	d.record("the move")
 }
 
 // keepWriting writes to the leader until stop is called. A write that fails fails the test.

@@ -49,7 +49,7 @@ func TestCommands(t *testing.T) {
 	a, b := g.Members()[0], g.Members()[1]
 	all := " --endpoints " + strings.Join(cluster.Endpoints([]*cluster.Member{b, a}), ",")
 	g.put(a, "k", "1")
-	run(t, 0, "migrate check"+all, "member "+b.Name+": etcd 3.", "can move live", "--learner")
+	run(t, 0, "migrate check"+all, "member "+b.Name+": etcd 3.", "can move live", "Move a running cluster", "--learner")
 	run(t, 1, "migrate check"+all+" --config-file /dev/null/none", "cannot move as it is", "cannot read the configuration file")
 	run(t, 4, "migrate status"+all, "does not run Pando")
 	a.Stop()
@@ -61,7 +61,7 @@ func TestCommands(t *testing.T) {
 	run(t, 1, "migrate check -o json --data-dir "+a.Dir+"/member", `"members":[]`, "no folder member")
 	start(a, g.pando)
 	run(t, 0, "migrate check"+all, "member "+a.Name+": Pando", "runs Pando already")
-	run(t, 0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed")
+	run(t, 0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed", "directories agree on m0 and m1")
 	run(t, 4, "migrate finish"+all, "runs etcd 3.")
 	for range 2 {
 		g.exchange(a, g.etcd)
@@ -72,5 +72,20 @@ func TestCommands(t *testing.T) {
 	}
 	g.exchange(b, g.pando)
 	run(t, 0, "migrate status"+all, "All members run Pando")
-	run(t, 0, "migrate finish"+all, "No live move")
+	run(t, 0, "migrate finish"+all, "has finished the move")
+	run(t, 0, "migrate finish"+all, "Any earlier move is finished")
+}
+
+// TestThroughPublishedPorts: the advertised URLs lead nowhere, as outside the network of containers.
+func TestThroughPublishedPorts(t *testing.T) {
+	t.Parallel()
+	g := startEtcds(t, 3, "--advertise-client-urls", "http://"+server.FreeAddr(t))
+	a := g.Members()[0]
+	all := " --endpoints " + strings.Join(cluster.Endpoints(g.Members()), ",")
+	g.agree()
+	run(t, 2, "migrate check --endpoints "+a.Endpoint, "no verdict", "could not ask m1 and m2", "in the members' network")
+	run(t, 0, "migrate check"+all, "can move live")
+	g.exchange(a, g.pando)
+	run(t, 0, "migrate status --endpoints "+a.Endpoint, "m0 were not compared", "m1 were not compared", "m2 were not compared")
+	run(t, 0, "migrate status"+all, "agree on m0, m1 and m2")
 }

@@ -64,7 +64,9 @@ func startWithoutV2(t *testing.T, size int, args ...string) *rig {
 
 func startRig(t *testing.T, o cluster.Options) *rig {
 	t.Helper()
-	o.Binary = findEtcd(t)
+	if o.Binary.Path == "" {
+		o.Binary = findEtcd(t)
+	}
 	if !o.NoV2 {
 		o.Args = append(o.Args, "--enable-v2") // Pando needs the flag too, on a directory of etcd
 	}
@@ -278,9 +280,14 @@ func (g *rig) agree() {
 	if len(hashes) != 1 {
 		g.t.Fatalf("the compactions or the hashes differ: %v", hashes)
 	}
-	if g.options.NoV2 {
-		return
+	if !g.options.NoV2 {
+		g.agreeInV2()
 	}
+}
+
+// agreeInV2 is agree for the v2 API alone.
+func (g *rig) agreeInV2() {
+	g.t.Helper()
 	for _, m := range g.Members() {
 		server.Eventually(g.t, "a v2 write at "+m.Name, func() error {
 			_, err := m.Put("/last", m.Name)

@@ -70,7 +70,10 @@ func TestMutualTLS(t *testing.T) {
 	g.promote(b, a)
 	g.keepsLeases(b)
 	all := " --endpoints " + a.Endpoint + "," + b.Endpoint + flags
-	run(t, 0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed")
+	run(t, 0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed", "not compared: the v2 API is off")
+	if strings.Contains(b.Log(), "/v2/keys") {
+		t.Error("the status has left a warning of a v2 client")
+	}
 
 	g.lead(b)
 	g.keepsLeases(a)

@@ -63,9 +63,12 @@ func TestClusterMovesFromEtcd(t *testing.T) {
 	}
 	check := manual.Session(t, "migrate-check")[0].Command
 	says(t, machines[0].Run(check), "This cluster can move live")
-	for _, m := range machines {
+	for i, m := range machines {
 		replaceEtcd(t, m)
 		c.check("the move of " + m.Name)
+		if i < len(machines)-1 {
+			m.Await(manual.Session(t, "migrate-status")[0].Command, "directories agree on a, b and c")
+		}
 	}
 	finishMove(t, machines[0])
 	purgeEtcd(t, machines...)

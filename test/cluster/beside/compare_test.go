@@ -1,0 +1,123 @@
+//go:build long
+
+package etcd3
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
+	"go.uber.org/zap"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/keys"
+	"pando/test/harness/must"
+	"pando/test/harness/need"
+	"pando/test/harness/seeds"
+	"pando/test/harness/server"
+)
+
+// TestComparisonUnderLoad makes 50 comparisons beside each etcd, while keys change and expire.
+func TestComparisonUnderLoad(t *testing.T) {
+	t.Parallel()
+	for name, find := range map[string]func(*testing.T) string{
+		"2.3": func(t *testing.T) string { return need.Etcd238(t) },
+		"3.2": func(t *testing.T) string { return need.OldEtcd(t, "3.2") },
+		"3.3": func(t *testing.T) string { return need.OldEtcd(t, "3.3") },
+		"3.4": func(t *testing.T) string { return findEtcd(t).Path },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Binary: cluster.At(t, find(t))})
+			pando := c.Members()[0]
+			server.Until(t, "the cluster's version", func() bool {
+				text := server.Get(t, pando.Endpoint+"/version")
+				return !strings.Contains(text, "not_decided") && !strings.Contains(text, `"3.0.0"`)
+			})
+			pando.MustPut("/binary", "\xff\xfe<")
+			pando.Stop()
+			start(pando, cluster.At(t, ""), "--enable-v2")
+			for _, m := range c.Members() {
+				defer churn(t, m)()
+			}
+			for range 50 {
+				server.Until(t, "a comparison of all members", func() bool { // a difference fails the command
+					out := server.Pando(t, "migrate", "status", "--endpoints", pando.Endpoint)
+					return strings.Contains(out, "agree on m0, m1 and m2") && strings.Contains(out, "can be exchanged")
+				})
+			}
+		})
+	}
+}
+
+// churn sends every kind of write to a member. Many of the writes fail, which does not matter.
+func churn(t *testing.T, m *cluster.Member) (stop func()) {
+	random := seeds.Rand(t)
+	return server.Repeat(t, 5*time.Millisecond, func(n int) {
+		dir := fmt.Sprintf("/v2/keys/%s/%d", m.Name, random.IntN(5))
+		key := fmt.Sprintf("%s/%d", dir, random.IntN(5))
+		writes := [][2]string{
+			{http.MethodPut, key}, {http.MethodPut, key + "?ttl=1"}, {http.MethodPut, key + "/deep/_hidden"},
+			{http.MethodPut, key + "?ttl=2&refresh=true&prevExist=true"}, {http.MethodPut, key + "?prevExist=true"},
+			{http.MethodPut, dir + "?dir=true&ttl=1&prevExist=true"}, {http.MethodPost, dir},
+			{http.MethodPut, fmt.Sprintf("/v2/keys/brief/%d?ttl=1", n)},
+			{http.MethodDelete, key}, {http.MethodDelete, dir + "?recursive=true"},
+		}
+		write, form := writes[random.IntN(len(writes))], keys.Form("value", fmt.Sprint(n))
+		if strings.Contains(write[1], "refresh") || strings.Contains(write[1], "dir=") {
+			form = nil
+		}
+		_, _ = m.Do(cluster.Request, write[0], write[1], form)
+	})
+}
+
+// TestComparisonFindsDifferences changes the snapshot of a stopped etcd.
+func TestComparisonFindsDifferences(t *testing.T) {
+	t.Parallel()
+	children := func(node any) map[string]any { return node.(map[string]any)["Children"].(map[string]any) }
+	top := func(state map[string]any) map[string]any { return children(children(state["Root"])["1"]) }
+	for name, c := range map[string]struct {
+		change func(state map[string]any)
+		says   string
+	}{
+		"a changed value": {func(s map[string]any) { top(s)["k0"].(map[string]any)["Value"] = "wrong" }, `1 in all, such as "/k0"`},
+		"a missing key":   {func(s map[string]any) { delete(top(s), "k0") }, `1 in all, such as "/k0"`},
+		"a shifted index": {func(s map[string]any) { s["CurrentIndex"] = s["CurrentIndex"].(float64) + 1 }, "DIFFER"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := startEtcds(t, 3, "--snapshot-count", "10")
+			a, b := g.Members()[0], g.Members()[1]
+			g.agree()
+			g.exchange(a, g.pando)
+			for i := range 30 {
+				b.MustPut(fmt.Sprint("/k", i), "right")
+			}
+			b.Stop()
+			run(t, 0, "migrate status --endpoints "+a.Endpoint, "m1 were not compared: no answer")
+			changeSnapshot(t, b, c.change)
+			b.Start()
+			g.Settle()
+			run(t, 5, "migrate status --endpoints "+a.Endpoint, "The v2 keys DIFFER between", c.says, "Do not continue")
+			run(t, 5, "migrate status -o json --endpoints "+a.Endpoint, `"besideEtcd":true`, `"differences":[{"between":["m`)
+			for _, m := range g.Members() {
+				m.MustPut("/still", "serving")
+			}
+		})
+	}
+}
+
+func changeSnapshot(t *testing.T, m *cluster.Member, change func(state map[string]any)) {
+	files := snap.New(zap.NewNop(), filepath.Join(m.Dir, "member", "snap"))
+	newest, err := files.Load()
+	must.Succeed(t, err)
+	var state map[string]any
+	must.Succeed(t, json.Unmarshal(newest.Data, &state))
+	change(state)
+	newest.Data, err = json.Marshal(state)
+	must.Succeed(t, err)
+	must.Succeed(t, files.SaveSnap(newest))
+}
