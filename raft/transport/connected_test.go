@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 )
 
 // afterAFailedRequest returns two members with streams. The second has refused a request of the first.
@@ -38,5 +40,28 @@ func TestPeerIsMissedAfterAFailedRequest(t *testing.T) {
 			event(a, b)
 			await(t, "the peer to count as disconnected", func() bool { return a.ActiveSince(b.id).IsZero() })
 		})
+	}
+}
+
+func TestNewStreamIsNoticedAtAnyLogLevel(t *testing.T) {
+	core, _ := observer.New(zap.ErrorLevel)
+	transport := &Transport{log: zap.New(core)}
+	transport.quiet().Info(streamOpened, zap.String("remote-peer-id", "2"))
+	if _, noticed := transport.streaming.Load("2"); !noticed {
+		t.Error("the stream was missed")
+	}
+}
+
+// A member that can only read from a peer cannot reach that peer.
+func TestPeerThatReadsNoStreamIsNotConnected(t *testing.T) {
+	a := startNodes(t, 1)[0]
+	a.quiet().Info(streamOpened, zap.String("remote-peer-id", "2"))
+	end := a.streams.open(servedStream{peer: 2}, nil)
+	if a.ActiveSince(2).IsZero() {
+		t.Error("a peer that reads a stream counts as disconnected")
+	}
+	end()
+	if !a.ActiveSince(2).IsZero() {
+		t.Error("a peer that reads no stream counts as connected")
 	}
 }
