@@ -38,6 +38,7 @@ import (
 	"pando/internal/history/traffic"
 	"pando/internal/host"
 	"pando/internal/host/memory"
+	"pando/internal/logs/logmark"
 	"pando/internal/member"
 	"pando/internal/member/changes"
 	"pando/internal/member/clock"
@@ -52,6 +53,7 @@ import (
 	"pando/internal/quota"
 	"pando/internal/wait"
 	"pando/metrics"
+	"pando/raft"
 	"pando/store"
 )
 
@@ -255,8 +257,8 @@ func (p *parts) connect() error {
 	})
 	p.run(p.forks.Run)
 	err := p.links.Start(links.Options{
-		Network: p.options.Network,
-		TLS:     p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker, Forks: p.forks,
+		Network: p.options.Network, Failure: p.failureForPeers,
+		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker, Forks: p.forks,
 		Vetoes: []links.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
 	})
 	if err != nil {
@@ -273,6 +275,19 @@ func (p *parts) connect() error {
 		p.past.Close()
 	})
 	return nil
+}
+
+// failureForPeers returns the error that stops this member, without its advice. It returns "" if
+// the member was told to stop, was removed, or is about to start again by itself.
+func (p *parts) failureForPeers() string {
+	err := context.Cause(p.failed)
+	ordered := err == nil || errors.Is(err, context.Canceled) || errors.Is(err, raft.ErrRemoved)
+	restarts := errors.Is(err, bootstrap.ErrDisksChanged) || (p.cfg.Repair && repair.CauseOf(err) != "")
+	if ordered || restarts {
+		return ""
+	}
+	finding, _ := logmark.SplitAdvice(err.Error())
+	return finding
 }
 
 // buildGuard builds what decides who may do what, and how much.

@@ -66,6 +66,12 @@ type Config struct {
 	// Left says that a peer has said goodbye, or has ended without the goodbye that it had promised.
 	// It may be nil, and must not block.
 	Left func(id uint64, crashed bool)
+	// Failed takes the place of Left if an error has stopped the peer. failure is short and printable.
+	// Failed may be nil, and must not block.
+	Failed func(id uint64, failure string)
+	// Failure is called during Stop. It returns the error that peers are told, or "" for a clean stop.
+	// It may be nil, and must not block.
+	Failure func() string
 	// Name returns what the log calls a peer. It may be nil, and must not block.
 	Name func(id uint64) string
 	// Connected says that a peer has opened its stream of messages. It may be nil, and must not block.
@@ -94,6 +100,9 @@ func (c *Config) check() error {
 	}
 	if c.Left == nil {
 		c.Left = func(uint64, bool) {}
+	}
+	if c.Failure == nil {
+		c.Failure = func() string { return "" }
 	}
 	if c.Name == nil {
 		c.Name = hex

@@ -44,7 +44,8 @@ func readNext(in *bufio.Reader) (*raftpb.Message, error) {
 	}
 	size := int(binary.LittleEndian.Uint32(head))
 	if size == goodbye {
-		return nil, errGoodbye
+		_, _ = in.Discard(4)
+		return nil, readGoodbye(in)
 	}
 	if size > maxMessage {
 		return nil, fmt.Errorf("a message of %d bytes", size)

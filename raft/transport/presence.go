@@ -106,8 +106,11 @@ func (t *Transport) holdPresence(w http.ResponseWriter, r *http.Request, from ui
 	if t.cfg.Handler.Removed(from) {
 		cancel() // meanwhile: cut may have come too early
 	}
-	defer context.AfterFunc(t.ctx, mine.stream.sayGoodbye)()
+	defer context.AfterFunc(t.ctx, func() { mine.stream.sayGoodbye(t.cfg.Failure()) })()
 	mine.stream.serve(ctx)
+	if mine.stream.timedOut.Load() {
+		t.warnSeldom(t.cfg.Name(from) + " did not acknowledge packets, so its connection timed out: check its machine and the network")
+	}
 	t.held.forget(from, mine)
 	(&receiver{t}).ReportUnreachable(from) // what was on the way may be lost
 	return nil
@@ -225,9 +228,8 @@ func (t *Transport) present(ctx context.Context, id uint64, base string) (held b
 	t.log.Debug("connected to a peer", zap.String("peer", hex(id)))
 	t.expectGoodbye(id, answer.Header.Get(goodbyeHeader) != "")
 	err = t.listenTo(ctx, id, answer.Body)
-	if errors.Is(err, errGoodbye) {
-		t.expectGoodbye(id, false)
-		t.cfg.Left(id, false)
+	if said, ok := errors.AsType[goodbyeError](err); ok {
+		t.noteGoodbye(id, said.failure)
 	}
 	return true, err
 }

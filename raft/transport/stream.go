@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -49,6 +51,7 @@ type stream struct {
 	raw  net.Conn     // the same, to be closed: TLS would say goodbye, and wait for room for that
 
 	entriesEnd atomic.Int64 // the position after the last message with entries
+	timedOut   atomic.Bool  // the kernel has ended the connection after ackTimeout
 
 	mu      sync.Mutex
 	pending []byte
@@ -154,6 +157,7 @@ func mayWait(m *raftpb.Message) bool {
 func (s *stream) flush() bool {
 	n, err := s.now.WriteNow(s.pending)
 	if err != nil {
+		s.noteError(err)
 		s.close()
 		return false
 	}
@@ -182,6 +186,7 @@ func (s *stream) writePending(ctx context.Context) {
 	for wait.For(ctx, s.wake) {
 		for b := s.take(); len(b) > 0; b = s.take() {
 			if err := s.write(b); err != nil {
+				s.noteError(err)
 				s.end()
 				return
 			}
@@ -232,7 +237,20 @@ func (s *stream) serve(ctx context.Context) {
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = s.raw.Close() })()
 	writer.Go(func() { s.writePending(ctx) })
-	_, _ = s.conn.Read(make([]byte, 1)) // the peer says nothing: this is its end, or ours
+	_, err := s.conn.Read(make([]byte, 1)) // the peer says nothing: this is its end, or ours
+	s.noteError(err)
+}
+
+// noteError is given each failed read and write, because the kernel reports a timeout only to the first.
+// If the kernel has missed a route meanwhile, it reports that in place of the timeout.
+func (s *stream) noteError(err error) {
+	if errors.Is(err, syscall.ETIMEDOUT) || noRoute(err) {
+		s.timedOut.Store(true)
+	}
+}
+
+func noRoute(err error) bool {
+	return errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTUNREACH)
 }
 
 // hijack takes the connection of a request, and returns the answer's head, which is still to be written.

@@ -36,6 +36,7 @@ func TestUnansweredStream(t *testing.T) {
 	if id := receive(t, "word that messages may be lost", a.h.unreachable); id != 2 {
 		t.Errorf("%d is unreachable", id)
 	}
+	await(t, "a warning", func() bool { return a.logs.FilterMessageSnippet("2 did not acknowledge").Len() == 1 })
 }
 
 // dropAll has the system drop whatever comes for a connection, unread and unanswered.

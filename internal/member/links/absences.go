@@ -110,6 +110,14 @@ func (as *absences) left(id uint64, crashed bool) {
 	}
 }
 
+// failed implements transport.Config.Failed.
+func (as *absences) failed(id uint64, failure string) {
+	as.mu.Lock()
+	defer as.mu.Unlock()
+	as.of[id] = absence{met: true, reported: time.Now()}
+	as.log.Warn(as.name(id)+" has stopped itself because of an error", zap.String("error", failure))
+}
+
 // look notes since when a member has been connected, which is zero if it is not.
 func (as *absences) look(id uint64, since time.Time, owesGoodbye bool) {
 	urls, cause := as.failure(id)

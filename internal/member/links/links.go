@@ -42,7 +42,8 @@ type Options struct {
 	Checker Checker
 	Forks   Forks
 	Vetoes  []Veto
-	Log     *zap.Logger // for the transport
+	Failure func() string // see transport.Config
+	Log     *zap.Logger   // for the transport
 }
 
 // Etcd3 knows which members run etcd 3.
@@ -112,7 +113,8 @@ func (l *Links) Start(o Options) error {
 	l.absences = absences{log: l.m.Log, name: l.Name, failure: l.lastFailure, of: map[uint64]absence{}}
 	t, err := transport.New(transport.Config{
 		MemberID: l.m.MemberID(), ClusterID: l.m.ClusterID(), PeerURLs: l.m.Config.AdvertisePeer,
-		Handler: l, TLS: o.TLS, Etcd3: o.Etcd3, Logger: o.Log, Name: l.Name, Left: l.absences.left,
+		Handler: l, TLS: o.TLS, Etcd3: o.Etcd3, Logger: o.Log, Name: l.Name,
+		Left: l.absences.left, Failed: l.absences.failed, Failure: o.Failure,
 		DialTimeout: peer.DialTimeout(l.m.Config.Election), Election: l.m.Config.Election, Network: o.Network,
 		Silence: l.m.Config.Election / 2, AwaitMembers: l.awaitMembers(),
 		ReceiveSnapshot: l.receiveSnapshot, RoundTrip: l.m.Metrics.RoundTrip, Broken: l.m.ConnectionLost,
