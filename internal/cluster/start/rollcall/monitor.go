@@ -29,6 +29,7 @@ type Member interface {
 	founding.Member
 	Voters() []uint64
 	Alone() bool
+	ReadIndex(context.Context) error
 	// Replayed is closed when the member has applied its own log.
 	Replayed() <-chan struct{}
 	// SetNoQuorum is told who is missing from a quorum, or "".
@@ -87,6 +88,7 @@ type Monitor struct {
 	location     enroll.Location
 	spotChecked  time.Time
 	outnumbered  time.Time // since when most voters have had another mark
+	movedTo      []string  // the URLs of a committed move, which this member may not have applied yet
 	tokenSettled bool
 	connected    bool                // the member takes part in raft
 	unreplicated *bootstrap.Position // see answers
@@ -328,6 +330,10 @@ func reach(a answers) (answeredAt []string, unreachable bool) {
 
 // move puts this member's peer URLs into the member list. What fails is left to the next roll call.
 func (m *Monitor) move(ctx context.Context, a answers, answeredAt []string) {
+	if slices.Equal(m.movedTo, a.Self.URLs) {
+		m.awaitMove(ctx)
+		return
+	}
 	for _, r := range a.Replies {
 		if r.Process == a.Self.Process {
 			answeredAt = append(answeredAt, r.At)
@@ -336,9 +342,21 @@ func (m *Monitor) move(ctx context.Context, a answers, answeredAt []string) {
 	listed, _ := m.member.View().Member(a.Self.Member)
 	from, to := zap.Strings("from", listed.PeerURLs), zap.Strings("to", a.Self.URLs)
 	if err := address.Move(ctx, m.member, a.Self.Member, a.Self.URLs, answeredAt); err == nil {
+		m.movedTo = a.Self.URLs
 		m.log.Info("this member has moved, and the cluster has its new peer URLs", from, to)
 	} else if ctx.Err() == nil {
 		m.report.warn("this member has moved, and cannot give the cluster its new peer URLs yet", from, to, zap.Error(err))
+	}
+}
+
+// awaitMove allows another move once the member list here is current. That move is needed if
+// somebody has changed this member's URLs again.
+func (m *Monitor) awaitMove(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.Election)
+	defer cancel()
+	err := m.member.ReadIndex(ctx)
+	if err == nil {
+		m.movedTo = nil
 	}
 }
 

@@ -58,3 +58,38 @@ func TestGreetingIsCalledBack(t *testing.T) {
 		t.Errorf("the reply to another cluster: %+v", r)
 	}
 }
+
+// lagging is a member whose own list never shows its changes.
+type lagging struct {
+	Member
+	changeErr, readErr error
+	changes            int
+}
+
+func (l *lagging) ReadIndex(context.Context) error { return l.readErr }
+
+func (l *lagging) UpdateMember(context.Context, uint64, []string) error {
+	l.changes++
+	return l.changeErr
+}
+
+func TestCommittedMoveIsNotRepeated(t *testing.T) {
+	m := monitorOf(t, inprocess.Serving(t), inprocess.Hosts{})
+	late := &lagging{Member: m.member, changeErr: context.DeadlineExceeded, readErr: context.DeadlineExceeded}
+	m.member = late
+	moveTwice := func(when string, to []string, want int) {
+		late.changes = 0
+		for range 2 {
+			m.move(t.Context(), answers{Self: peer.Identity{Member: 1, URLs: to}}, nil)
+		}
+		if late.changes != want {
+			t.Errorf("%s: %d changes, want %d", when, late.changes, want)
+		}
+	}
+	moveTwice("while changes fail", inprocess.URLs(2), 2)
+	late.changeErr = nil
+	moveTwice("while the member catches up", inprocess.URLs(2), 1)
+	moveTwice("at a third address", inprocess.URLs(3), 1)
+	late.readErr = nil
+	moveTwice("when the current list has other URLs", inprocess.URLs(3), 1)
+}
