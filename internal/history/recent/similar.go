@@ -28,23 +28,36 @@ var (
 	addressFields = []string{"from", "remote", "address"}
 	keyFields     = []string{"key", "keys"}
 
-	fieldSyntax = regexp.MustCompile(`([^= ][^=]*)=("[^"]*"?|\S*)`) // as setDetails writes a field
-	number      = regexp.MustCompile(` \d+ `)
-	limitNote   = " " + logmark.LimitReached.Key + "=" + quote(logmark.LimitReached.String)
+	number    = regexp.MustCompile(` \d+ `)
+	limitNote = " " + logmark.LimitReached.Key + "=" + quote(logmark.LimitReached.String)
 )
 
 // fieldsOf parses details. Addresses lose their ports.
 func fieldsOf(details string) (names []string, values map[string]string) {
 	values = map[string]string{}
-	for _, match := range fieldSyntax.FindAllStringSubmatch(details, -1) {
-		name, value := match[1], strings.Trim(match[2], `"`)
+	for {
+		name, rest, found := strings.Cut(strings.TrimLeft(details, "= "), "=")
+		if !found {
+			return names, values
+		}
+		var value string
+		value, details = cutValue(rest)
 		host, _, err := net.SplitHostPort(value)
 		if err == nil && slices.Contains(addressFields, name) {
 			value = host
 		}
 		names, values[name] = append(names, name), value
 	}
-	return names, values
+}
+
+// cutValue splits a text after its first value, which quote has written.
+func cutValue(text string) (value, rest string) {
+	end := " "
+	if strings.HasPrefix(text, `"`) {
+		text, end = text[1:], `"`
+	}
+	value, rest, _ = strings.Cut(text, end)
+	return value, rest
 }
 
 // classify sets e.likeness and e.longest. It reads only what the JSON of an entry has, so it also works for

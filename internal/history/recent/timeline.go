@@ -8,6 +8,8 @@ import (
 
 const (
 	briefLines = 20
+	// briefCandidates bounds the entries that Brief holds at a time, because each giveWay counts them all.
+	briefCandidates = 3 * briefLines
 	// moment is how far apart two members may notice the same event.
 	moment = 2 * time.Second
 	// A member's peers report its clean stop and its return with its name and these words.
@@ -93,6 +95,9 @@ func Brief(lines []Entry) []Entry {
 		e.touched = uint64(i)
 		e.classify()
 		kept = append(kept, &e)
+		if len(kept) > briefCandidates {
+			kept = remove(kept, giveWay(kept))
+		}
 	}
 	for len(kept) > briefLines {
 		kept = remove(kept, giveWay(kept))
