@@ -17,6 +17,8 @@ import (
 
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/traffic"
+	"pando/internal/logs/logmark"
+	"pando/internal/member/refusals"
 	"pando/slowlog"
 )
 
@@ -127,8 +129,8 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 	answer, err := next(timed, request)
 	took := time.Since(began)
 	m.ended(status.Code(err), took)
-	// A probe without a login learns only that v3 has passwords, which is public.
-	anonymousProbe := probe && errors.Is(err, rpctypes.ErrGRPCUserEmpty)
+	// A probe without a login learns only that the keys need a password.
+	anonymousProbe := probe && lacksLogin(timed.client, err)
 	if err != nil && !anonymousProbe {
 		o.callers.recordRefusal(timed.client, info.FullMethod, request, err)
 	}
@@ -214,11 +216,23 @@ func keyOf(request any) []byte {
 // Counting that would show a v3 program in `pando share` and `pando top` where there is none.
 func isProbe(ctx context.Context, request any) bool {
 	r, ok := request.(*pb.RangeRequest)
-	return ok && r.KeysOnly && r.Limit == 1 && hasProbeMark(ctx)
+	return ok && r.KeysOnly && r.Limit == 1 && hasProbeMark(ctx, request)
 }
 
-func hasProbeMark(ctx context.Context) bool {
-	return metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
+// hasProbeMark accepts the mark only on the calls that Pando's own clients mark.
+func hasProbeMark(ctx context.Context, request any) bool {
+	switch request.(type) {
+	case *pb.RangeRequest, *pb.TxnRequest, *pb.LeaseTimeToLiveRequest:
+		return metadata.ValueFromIncomingContext(ctx, "pando-probe") != nil
+	}
+	return false
+}
+
+// lacksLogin reports whether err refuses a client without a user. A shared directory that only
+// v2's passwords protect responds with "permission denied".
+func lacksLogin(client *traffic.Client, err error) bool {
+	anonymous := client == nil || client.User == ""
+	return errors.Is(err, rpctypes.ErrGRPCUserEmpty) || (anonymous && status.Code(err) == codes.PermissionDenied)
 }
 
 // expectsRefusal reports whether err is a refusal that does not fail the client's command.
@@ -228,9 +242,9 @@ func expectsRefusal(ctx context.Context, request any, err error) bool {
 	r, ok := request.(*pb.RangeRequest)
 	isHealthCheck := ok && string(r.Key) == "health" && len(r.RangeEnd) == 0
 	if errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
-		return isHealthCheck || hasProbeMark(ctx)
+		return isHealthCheck || hasProbeMark(ctx, request)
 	}
-	return errors.Is(err, rpctypes.ErrGRPCCompacted) && hasProbeMark(ctx)
+	return errors.Is(err, rpctypes.ErrGRPCCompacted) && hasProbeMark(ctx, request)
 }
 
 // slowCall says where the time of a call went.
@@ -250,6 +264,9 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 		fields = append(fields, zap.Duration("queue", t.Queue), zap.Duration("fsync+network", t.Commit), zap.Duration("apply", t.Apply))
 	} else if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
 		fields = append(fields, slowlog.Unanswered())
+	}
+	if refusals.V3(err).Failed && !isProbe(ctx, request) { // the recent warnings list the failure
+		fields = append(fields, logmark.Omit)
 	}
 	if m, ok := answer.(proto.Message); ok && err == nil {
 		fields = append(fields, zap.Int("bytes", proto.Size(m)+rpcmeter.CallOf(ctx).Appended()))

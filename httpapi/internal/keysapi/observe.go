@@ -9,6 +9,7 @@ import (
 
 	"pando/httpapi/internal/wire"
 	"pando/internal/history/traffic"
+	"pando/internal/logs/logmark"
 	"pando/internal/member/outcome"
 	"pando/slowlog"
 	"pando/store"
@@ -100,6 +101,9 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync+network", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
 	} else if p.status >= http.StatusInternalServerError {
 		fields = append(fields, slowlog.Unanswered())
+	}
+	if p.status >= http.StatusInternalServerError { // the recent warnings list the failure
+		fields = append(fields, logmark.Omit)
 	}
 	if p.executed > 0 {
 		fields = append(fields, zap.Duration("log", p.executed-p.read-p.password))
