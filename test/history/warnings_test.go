@@ -51,7 +51,7 @@ func lacks(t *testing.T, out string, texts ...string) {
 func warningsFile(dir string) string { return filepath.Join(dir, "member", "warnings") }
 
 // plantWarnings gives a stopped member a list as if it had logged the lines at a time.
-func plantWarnings(t *testing.T, dir string, at time.Time, entries ...recent.Entry) {
+func plantWarnings(t testing.TB, dir string, at time.Time, entries ...recent.Entry) {
 	var text []byte
 	for _, e := range entries {
 		e.First, e.Last, e.Count, e.Level = at, at, 1, "warn"
