@@ -29,7 +29,7 @@ interface Change {
 /** What a watch tells: a change, or only how far it has come. */
 type Told = Change | { index: number; node?: undefined; action?: undefined };
 
-/** A key or directory in the tree. revision is when a v3 directory's keys were counted. */
+/** A key or directory in the tree. It has seen the events up to revision. */
 type Entry = Partial<KeyNode> & { key: string; root?: boolean; count?: number; revision?: number };
 
 /**
@@ -47,8 +47,8 @@ interface Counted { keys: number; revision?: number; lacksHidden?: boolean }
 /** What the page has removed, and at which index. Only a directory has keys. */
 interface Removal { name: string; index: number; keys?: number }
 
-/** A directory as far as it was loaded. A fixed one lists the roots, not what the server has. */
-interface Dir { nodes: Entry[]; next: string; open: boolean; fixed?: boolean }
+/** A directory as far as it was loaded, from index on. A fixed one lists the roots, not what the server has. */
+interface Dir { nodes: Entry[]; next: string; open: boolean; fixed?: boolean; index?: number }
 
 /** A line of the tree: an entry, or the place where the directory named by more goes on. */
 type Row = { level: number; position?: number; size?: number; open?: boolean; count?: number } & (
@@ -69,6 +69,22 @@ interface Place { key?: string; search?: string; values?: boolean; cluster?: boo
 /** An error, with the fields of an ApiError if the server has refused. unknown: see written in api.js. */
 type Failure = Error & { status?: number; code?: number; denied?: boolean; stranger?: boolean; unknown?: boolean };
 
+/** What useCurrent in live.js keeps current. Without concerns, no event causes a read. */
+interface Source<T> {
+  read(signal: AbortSignal, last?: T): Promise<T>;
+  concerns?(event: Change, answer?: T): boolean; // it gets no answer during a read
+  pause?(answer: T): number; // ms until the next read, for changes that have no event
+  retry?: number; // ms until the next read after a failure
+  denied?(error: Failure): void;
+}
+interface Current<T> { answer?: T; error?: Failure }
+
+/** The dialog "New key" of one user. missing is a key to propose, and fields are what was typed. */
+interface NewDraft { api: Api; user: string; dir: boolean; within: string; missing?: string; fields: Fields }
+
+/** A write is not sent once this signal has ended. It is null for a write that no dialog can cancel. */
+type Wanted = AbortSignal | null;
+type TTL = number | string | undefined;
 type Conditions = { prevIndex?: number; prevExist?: boolean };
 type Query = Record<string, string | number | boolean | undefined>;
 
@@ -84,8 +100,8 @@ interface User { name: string; roles: string[] }
  */
 interface Root { key: string; kind: 'dir' | 'stem' | 'key' }
 
-/** What the user has typed to sign in, without the password. */
-interface Login { name: string; paths?: string }
+/** A user's credentials: token for the v3 API, and basic for all other routes. */
+interface Login { name: string; basic: string; token: string; paths?: string }
 
 /** Who uses an API, and which requests are worth sending. */
 interface Session {
@@ -103,7 +119,7 @@ interface Session {
 
 /** How an API tells of users and roles; page/access/v2.js describes the functions. */
 interface Access {
-  caller(name?: string): Promise<{ enabled: boolean; user: string; roles: Role[] }>;
+  caller(login: Login): Promise<{ enabled: boolean; user: string; roles: Role[] }>;
   guest(): Promise<Role | undefined>;
   roles(): Promise<(() => Promise<Role>)[]>;
   users(signal: AbortSignal): Promise<User[]>;
@@ -120,7 +136,7 @@ interface Api {
   codes: typeof import('./page/api.js').codes;
   names: Names;
   Tree: new (roots: Root[], changed: () => void) => Tree;
-  signIn(name: string, password: string): Promise<() => void>;
+  loginOf(name: string, password: string): Promise<Login>;
   look(key: string): Promise<{ dir?: boolean; size?: number; at?: string }>;
   read(key: string): Promise<Decoded>;
   decode(node: KeyNode): Decoded;
@@ -129,17 +145,17 @@ interface Api {
   contents(dir: string, options: { from: string; limit: number; hidden?: boolean; known: Brief[] }): Promise<Contents>;
   count(dir: string): Promise<Counted>;
   watch(options: { tree: Tree; signal: AbortSignal; begun(): void }): AsyncGenerator<Told>;
-  write(key: string, value: string | Uint8Array, conditions: Conditions, ttl?: number | string): Promise<KeyNode>;
-  setTTL(node: Decoded, ttl: string): Promise<KeyNode>;
-  rename(node: Decoded, to: string): Promise<void>;
-  remove(node: Entry): Promise<number>;
-  removeAll(dir: string, counted: Counted): Promise<{ keys: number; index: number } | null>;
+  write(key: string, value: string | Uint8Array, conditions: Conditions, ttl: TTL, signal: Wanted): Promise<KeyNode>;
+  setTTL(node: Decoded, ttl: string, signal: Wanted): Promise<KeyNode>;
+  rename(node: Decoded, to: string, signal: Wanted): Promise<void>;
+  remove(node: Entry, signal: Wanted): Promise<number>;
+  removeAll(dir: string, counted: Counted, signal: Wanted): Promise<{ keys: number; index: number } | null>;
   shares(): Promise<string[]>;
   request(url: string, options?: RequestInit): Promise<Response>; // for Pando's own routes
   loadAccess(): Promise<Access>;
   loadBulk(): Promise<Bulk>;
   loadUndo(): Promise<Undo>;
-  makeDir?(key: string, ttl?: number | string): Promise<KeyNode>; // v2 only
+  makeDir?(key: string, ttl: TTL, signal: Wanted): Promise<KeyNode>; // v2 only
   remembered?(key: string, dir: boolean, signal: AbortSignal, reach?: number): Promise<Change[]>; // v2 only
   Lease?: Function; // v3 only
 }
@@ -159,7 +175,7 @@ interface Bulk {
   fromDirectory(from: string, to: string): Promise<Items>;
   fromFile(json: any, to: string): Items;
   existing(dir: string, items: Item[]): Promise<(KeyNode & Content)[]>;
-  writeAll(changes: Write[]): AsyncGenerator<{ written?: number; stale?: string }, void, void>;
+  writeAll(changes: Write[], signal: AbortSignal): AsyncGenerator<{ written?: number; stale?: string }, void, void>;
 }
 
 /**
@@ -178,7 +194,7 @@ interface Step { key: string; then?: KeyNode; now?: KeyNode }
 interface Undo {
   read(scope: Scope, index: number, signal: AbortSignal): Promise<{ then: Snapshot; now: Snapshot }>;
   keyAt(key: string, index: number, signal: AbortSignal): Promise<KeyNode | null>;
-  apply(steps: Step[], stopped: () => boolean): AsyncGenerator<{ step: Step; done: boolean }[]>;
+  apply(steps: Step[], signal: AbortSignal): AsyncGenerator<{ step: Step; done: boolean }[]>;
 }
 
 /** A line of the history; internal/history/audit/line.go has its fields. */
@@ -314,6 +330,7 @@ interface KeysProps {
   canWrite: boolean;
   v3: string;
   begun(empty: boolean): void;
+  signedIn(next: Session): void;
 }
 
 /** What keys.js gives the views of a key or directory. */
@@ -321,11 +338,11 @@ interface DetailProps {
   api: Api;
   other?(): Promise<Api>; // loads the other API, if it has keys
   name: string;
-  hidden?: boolean;
+  tree: Tree; // a new tree has a new watch, so the views have to read again
   canWrite: boolean;
   denied(error: Failure): void;
   make(dir: boolean, within: string, missing?: string): void;
-  mark(key: string, unsaved: boolean): void;
+  goUp(): void;
   gone(removal: Removal): void;
 }
 

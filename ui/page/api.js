@@ -19,11 +19,28 @@ export const everything = { key: '', prefix: true };
 // openSession is the session of a server without passwords. access/session.js makes the others.
 /** @type {(top: string) => Session} */
 export const openSession = (top) => ({
-  known: !guards.length, login: { name: '' }, user: '', grants: [everything], roots: [{ key: top, kind: 'dir' }],
+  known: !guards.length, login: { name: '', basic: '', token: '' }, user: '',
+  grants: [everything], roots: [{ key: top, kind: 'dir' }],
   note: '', manages: true, restricted: false, barred: false, typed: false,
 });
 
 export const session = openSession(top);
+
+// visit ends with the next sign-in, and aborts each request that has no signal of its own.
+export let visit = new AbortController();
+
+// beginVisit changes the user of an API. The caller has checked the password, and mounts all views afresh.
+/** @param {Api} api @param {Session} next */
+export function beginVisit(api, next) {
+  visit.abort();
+  visit = new AbortController();
+  Object.assign(api.session, next);
+}
+
+// ownDrafts returns the drafts that the user may see: first their own, then those typed before a sign-in.
+/** @template {{api: Api, user: string}} T @param {Api} api @param {Set<T>} drafts */
+export const ownDrafts = (api, drafts) => [api.session.user, ''].flatMap((user) => (
+  [...drafts].filter((draft) => draft.api === api && draft.user === user)));
 
 /** @type {(grants: Grant[], name: string) => boolean} */
 export const permits = (grants, name) => grants.some(({ key, prefix, end }) => {
@@ -47,9 +64,12 @@ export const holder = async () => (
 // codes are those of the keys API that the page tells apart.
 export const codes = { notFound: 100, compareFailed: 101, notADirectory: 104, exists: 105, historyCleared: 401 };
 
+/** @param {Failure} error */
+export const isAbsent = ({ code }) => code === codes.notFound || code === codes.notADirectory;
+
 // ApiError is a refusal. code is that of the keys API, 0 where there is none.
 export class ApiError extends Error {
-  /** @param {number} status @param {{message?: string, cause?: string, errorCode?: number}} body */
+  /** @param {number} status @param {{message?: string, cause?: string, errorCode?: number, index?: number}} body */
   constructor(status, body) {
     // With code 300 the message is always "Raft Internal Error", and only the cause says anything.
     const { message, cause, errorCode } = body;
@@ -73,12 +93,14 @@ export class ApiError extends Error {
   }
 }
 
-// written returns the JSON that answers a write. Every write of a key passes here. Unless the server
-// has refused it, a write that fails may still be carried out: its error is marked as unknown.
-/** @param {Promise<Response>} answer */
-export async function written(answer) {
+// written sends a write, unless the signal has ended, and returns the JSON of the response. Every write
+// of a key passes here. Nothing aborts a write that was sent. Unless the server has refused it, a write
+// that fails may still be carried out: its error is marked as unknown.
+/** @param {string} path @param {RequestInit} options @param {Wanted} signal @param {Api['request']} send */
+export async function written(path, options, signal, send = request) {
+  signal?.throwIfAborted();
   try {
-    return await (await answer).json();
+    return await (await send(path, { ...options, signal: null })).json();
   } catch (error) {
     if (error.certain) throw error;
     document.dispatchEvent(new Event('unanswered')); // cluster.js looks for the reason
@@ -87,17 +109,12 @@ export async function written(answer) {
   }
 }
 
-// The name and the password stay in this page's memory: other pages cannot use them, and closing
-// the tab forgets them.
-let authorization = '';
-
-// signIn returns a function that goes back to the previous user.
-/** @type {Api['signIn']} */
-export async function signIn(name, password) {
+// loginOf returns the credentials for a name and a password. They stay in this page's memory: other
+// pages cannot use them, and closing the tab forgets them.
+/** @type {Api['loginOf']} */
+export async function loginOf(name, password) {
   if (name && !await hasPasswords()) await checkRootOfV3(basic(name, password));
-  const previous = authorization;
-  authorization = basic(name, password);
-  return () => { authorization = previous; };
+  return { name, basic: basic(name, password), token: '' };
 }
 
 const hasPasswords = async () => (await (await request('/v2/auth/enable', {}, '')).json()).enabled;
@@ -140,11 +157,12 @@ export const now = () => Date.now() + ahead;
 // request takes a path of the server. It is sent relative to the page, which a reverse proxy may
 // serve below a prefix.
 /** @param {string} path @param {RequestInit} options */
-export async function request(path, options = {}, login = authorization) {
+export async function request(path, options = {}, login = session.login.basic) {
+  const { signal = visit.signal } = options;
   const headers = new Headers(options.headers);
   headers.set('X-Pando-Site', location.host); // a proxy may replace Host; no other site can send this
   if (login) headers.set('Authorization', login);
-  const response = await fetch('..' + path, { ...options, headers, cache: 'no-store' });
+  const response = await fetch('..' + path, { ...options, signal, headers, cache: 'no-store' });
   setClock(response.headers.get('Date'));
   if (response.ok) return response;
   const text = (await response.text()).trim();
@@ -187,10 +205,10 @@ export async function suggest(text) {
 export const excerptLength = 160; // of a value in a list
 
 /** @param {string} dir @param {Query} query */
-async function readDir(dir, query, login = authorization) {
+async function readDir(dir, query) {
   const onlyByName = permits(session.grants, dir) && !permits(session.grants, inside(dir));
   const path = onlyByName ? dir : inside(dir);
-  return (await (await request(keyURL(path, query), {}, login)).json()).node;
+  return (await (await request(keyURL(path, query))).json()).node;
 }
 
 // find yields the keys below a directory whose names, paths or values contain a text, up to a number.
@@ -198,7 +216,7 @@ async function readDir(dir, query, login = authorization) {
 export async function* find(dir, text, { most, values, hidden }) {
   const search = values ? { findValue: text, excerpt: excerptLength } : { find: text };
   const { nodes = [], dir: isDir, partial } = await readDir(dir, { ...search, recursive: true, values: false, limit: most, hidden });
-  if (isDir && values && !partial) throw new Error('this member cannot search values');
+  if (isDir && values && !partial) throw new ApiError(400, { message: 'this member cannot search values' });
   yield nodes;
 }
 
@@ -207,13 +225,12 @@ export async function* find(dir, text, { most, values, hidden }) {
 /** @type {Api['contents']} */
 export async function contents(dir, { from, limit, hidden }) {
   const query = { values: false, excerpt: excerptLength, hidden };
-  const login = authorization; // somebody else may sign in between the requests
   /** @type {Partial<Contents>} */
   const { nodes = [], next = '' } = await readDir(dir, { ...query, limit, after: from || undefined });
   const deeper = nodes.reduce((sum, node) => sum + (node.count ?? 0), 0);
   if (from || next || !deeper || deeper > limit || !readsBelow(dir)) return { nodes, next };
   /** @type {Partial<Contents>} */
-  const { nodes: all = [] } = await readDir(dir, { ...query, recursive: true, find: '/', limit: 4 * limit }, login).catch(() => ({}));
+  const { nodes: all = [] } = await readDir(dir, { ...query, recursive: true, find: '/', limit: 4 * limit }).catch(() => ({}));
   const flat = all.filter((node) => !node.count || node.expiration);
   return { nodes: flat.length && flat.length <= limit && all.length < 4 * limit ? flat : nodes, next };
 }
@@ -248,7 +265,9 @@ export async function count(dir) {
 export async function look(key) {
   const { node } = await (await request(keyURL(key, { values: false, limit: 1 }))).json();
   if (node.dir) return { dir: true };
-  const head = await request(keyURL(key), { method: 'HEAD' });
+  const head = await request(keyURL(key), { method: 'HEAD' }).catch((error) => {
+    throw error.status === 404 ? new ApiError(404, { errorCode: codes.notFound }) : error; // HEAD has no body
+  });
   return { size: Number(head.headers.get('Content-Length')) };
 }
 
@@ -276,30 +295,30 @@ export async function read(key) {
 export const shares = async (ask = request) => (await (await ask('/v2/shares')).json()).shares;
 
 // put sends a form. A value may be bytes, which URLSearchParams cannot encode.
-/** @type {(key: string, conditions: Query, fields: object) => Promise<KeyNode>} */
-async function put(key, conditions, fields) {
+/** @type {(key: string, conditions: Query, fields: object, signal: Wanted) => Promise<KeyNode>} */
+async function put(key, conditions, fields, signal) {
   /** @param {string | Uint8Array} v */
   const encode = (v) => (v instanceof Uint8Array
     ? Array.from(v, (b) => '%' + b.toString(16).padStart(2, '0')).join('')
     : encodeURIComponent(v));
   const body = Object.entries(fields).map(([name, v]) => name + '=' + encode(v)).join('&');
   const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
-  return (await written(request(keyURL(key, conditions), { method: 'PUT', body, headers }))).node;
+  return (await written(keyURL(key, conditions), { method: 'PUT', body, headers }, signal)).node;
 }
 
 // write stores a value, text or bytes. Without a ttl (in seconds) the key is permanent.
 /** @type {Api['write']} */
-export function write(key, value, conditions, ttl) {
-  return put(key, conditions, ttl ? { value, ttl } : { value });
+export function write(key, value, conditions, ttl, signal) {
+  return put(key, conditions, ttl ? { value, ttl } : { value }, signal);
 }
 
 // setTTL writes the value again, because a refresh would tell no watcher.
 /** @type {Api['setTTL']} */
-export const setTTL = (node, ttl) => write(node.key, node.bytes, { prevIndex: node.modifiedIndex }, ttl);
+export const setTTL = (node, ttl, signal) => write(node.key, node.bytes, { prevIndex: node.modifiedIndex }, ttl, signal);
 
 // rename moves a value and its TTL in one transaction, if the key is unchanged and the name is free.
 /** @type {Api['rename']} */
-export async function rename({ key, value, value64, ttl = 0, expiration, modifiedIndex }, to) {
+export async function rename({ key, value, value64, ttl = 0, expiration, modifiedIndex }, to, signal) {
   const ops = [
     { method: 'DELETE', key, prevIndex: modifiedIndex },
     {
@@ -308,27 +327,27 @@ export async function rename({ key, value, value64, ttl = 0, expiration, modifie
       ttl: expiration && Math.max(1, ttl),
     },
   ];
-  await written(request('/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) }));
+  await written('/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) }, signal);
 }
 
 /** @type {Required<Api>['makeDir']} */
-export function makeDir(key, ttl) {
-  return put(key, { dir: true, prevExist: false }, ttl ? { ttl } : {});
+export function makeDir(key, ttl, signal) {
+  return put(key, { dir: true, prevExist: false }, ttl ? { ttl } : {}, signal);
 }
 
 // remove returns the index of the removal.
 /** @type {Api['remove']} */
-export async function remove(node) {
+export async function remove(node, signal) {
   const query = node.dir ? { recursive: true } : { prevIndex: node.modifiedIndex };
-  return (await written(request(keyURL(node.key, query), { method: 'DELETE' }))).node.modifiedIndex;
+  return (await written(keyURL(node.key, query), { method: 'DELETE' }, signal)).node.modifiedIndex;
 }
 
 // removeAll removes a directory, or returns null if it has grown since it was counted. v2 has no
 // condition for that, so it counts again just before.
 /** @type {Api['removeAll']} */
-export async function removeAll(dir, counted) {
+export async function removeAll(dir, counted, signal) {
   const keys = await countKeys(dir, !counted.lacksHidden);
-  return keys > counted.keys ? null : { keys, index: await remove({ key: dir, dir: true }) };
+  return keys > counted.keys ? null : { keys, index: await remove({ key: dir, dir: true }, signal) };
 }
 
 // watch yields each change since a tree was read, and calls begun() when the server has taken the request. roots narrows it down
@@ -373,9 +392,8 @@ const maxRemembered = 4 << 20; // characters of values
 export async function remembered(key, dir, signal, reach) {
   if (dir && !readsBelow(key)) return [];
   const query = { wait: true, stream: true, waitTimeout: 0, encoding: 'base64', recursive: dir };
-  const login = authorization; // somebody else may sign in between the requests
   /** @param {number | string} waitIndex */
-  const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }), { signal }, login);
+  const ask = (waitIndex) => request(keyURL(dir ? inside(key) : key, { ...query, waitIndex }), { signal });
   const first = reach ? Math.max(1, (await list(key, { limit: 1 })).index - reach) : 1;
   let response;
   try {

@@ -43,6 +43,8 @@ function App() {
   const [cluster, setCluster] = useState(/** @type {Cluster} */ ({ now: null, looks: [], lost: false }));
   const [v3, setV3] = useState(/** @type {Api | null} */ (null));
   const [wrong, setWrong] = useState('');
+  const [visits, setVisits] = useState(0);
+  useLayoutEffect(() => document.getElementById('user')?.focus(), [visits]); // the element that had the focus is gone
   const wantsV3 = useRef(v3Keys === 'only');
   if (hash !== '#cluster') wantsV3.current = v3Keys !== 'off' && hash.startsWith('#v3');
   useEffect(() => {
@@ -54,8 +56,13 @@ function App() {
   const shownV3 = v3 && v3Keys !== 'only' ? 'used' : v3Keys;
   const loadOther = async () => identified(api === v2 ? await loadV3() : v2);
   const other = shownV3 === 'used' ? loadOther : undefined;
-  return html`<${Keys} key=${api.word} api=${api} at=${at} cluster=${cluster} looked=${setCluster}
-    canWrite=${canWrite} other=${other} v3=${shownV3} begun=${begun} />`;
+  /** @param {Session} next */
+  const signedIn = (next) => {
+    requests.beginVisit(api, next);
+    setVisits(visits + 1);
+  };
+  return html`<${Keys} key=${api.word + visits} api=${api} at=${at} cluster=${cluster} looked=${setCluster}
+    canWrite=${canWrite} other=${other} v3=${shownV3} begun=${begun} signedIn=${signedIn} />`;
 }
 
 render(html`<${App} />`, document.body);

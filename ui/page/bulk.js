@@ -62,11 +62,11 @@ export async function existing(dir) {
 // writeAll writes changes in their order, and yields {written: count} after each request. If a key
 // is no longer at its prevIndex (0: absent), it yields {stale: key} instead.
 /** @type {Bulk['writeAll']} */
-export async function* writeAll(changes) {
+export async function* writeAll(changes, signal) {
   for (const { key, dir, bytes = '', ttl, prevIndex } of changes) {
     try {
       const conditions = prevIndex ? { prevIndex } : { prevExist: false };
-      await (dir ? makeDir(key, ttl) : write(key, bytes, conditions, ttl));
+      await (dir ? makeDir(key, ttl, signal) : write(key, bytes, conditions, ttl, signal));
     } catch (error) {
       if (![codes.exists, codes.compareFailed, codes.notFound].includes(error.code)) throw error;
       if (!dir) return yield { stale: key };

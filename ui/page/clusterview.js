@@ -14,6 +14,7 @@ export function ClusterView({ cluster, api, shares }) {
   const showsRecent = api.session.known || !now?.leader; // v3 cannot tell rights without a leader
   return html`
     <section class="cluster" aria-label="Cluster">
+      <h1>Cluster</h1>
       <${Problems} all=${problems(cluster)} />
       <div class="title"><h2>Members</h2>
         <p class="dim">${now && (lost ? 'As they were last seen.' : now.members.length > 1 && now.quorum)}</p></div>
@@ -21,8 +22,8 @@ export function ClusterView({ cluster, api, shares }) {
       ${!lost && now?.notes?.map(({ text, help, page }) => html`
         <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`}>What to do</a></p>`)}
       ${now && showsRecent && html`
-        <${Later} load=${loadRecent} api=${api} user=${api.session.user} passwords=${now.passwords} />`}
-      <${Folded} summary="Busiest clients" load=${loadClients} api=${api} user=${api.session.user} />
+        <${Later} load=${loadRecent} api=${api} passwords=${now.passwords} />`}
+      <${Folded} summary="Busiest clients" load=${loadClients} api=${api} />
       ${now && looks.length > 0 && html`
         <${Later} load=${loadUsage} now=${now} looks=${looks} names=${api.names} shares=${shares} />`}
     </section>`;

@@ -1,5 +1,6 @@
-import { html, useEffect, useRef, useState } from 'preact';
-import { explained } from './outcome.js';
+import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
+import { visit } from './api.js';
+import { explained, isAbort } from './outcome.js';
 
 // placeCursor lets typing continue a proposed name, and replace a proposed number.
 /** @param {Element | null} field */
@@ -9,18 +10,21 @@ function placeCursor(field) {
   if (field.type === 'text') field.setSelectionRange(field.value.length, field.value.length);
 }
 
-// Dialog asks for something. submit gets the form's fields by name; what it throws is shown.
+// Dialog asks for something. submit gets the form's fields by name, and a signal for its writes that
+// ends with the dialog. What submit throws is shown. done gets its result if the dialog is still open.
 // action and cancel are the names of its buttons. Without an action it can only be closed.
 // With writes, a failure is also shown if the dialog has been closed meanwhile.
 /**
  * @param {{title: string, action: string, cancel?: string, children: unknown, close(): void,
- *   writes?: boolean, submit(fields: object): unknown}} props
+ *   writes?: boolean, submit(fields: object, signal: AbortSignal): unknown, done(result: unknown): void}} props
  */
-export function Dialog({ title, close, submit, action, cancel = 'Cancel', writes, children }) {
+export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', writes, children }) {
   /** @type {Ref<HTMLDialogElement>} */
   const box = useRef();
   const [wrong, setWrong] = useState('');
   const [busy, setBusy] = useState(false);
+  const [life] = useState(() => new AbortController());
+  useLayoutEffect(() => () => life.abort(), []);
   useEffect(() => {
     const opener = /** @type {HTMLElement} */ (document.activeElement);
     box.current.showModal();
@@ -31,36 +35,44 @@ export function Dialog({ title, close, submit, action, cancel = 'Cancel', writes
   /** @param {Targeted<HTMLFormElement>} event */
   async function send(event) {
     event.preventDefault();
-    if (busy) return; // the button is not disabled, for it would lose the keyboard's focus
+    if (busy || !action) return; // the button is not disabled, for it would lose the keyboard's focus
     setBusy(true);
     setWrong('');
+    const sentIn = visit;
     try {
-      await submit(Object.fromEntries(new FormData(event.target)));
+      const result = await submit(Object.fromEntries(new FormData(event.target)), life.signal);
+      if (!life.signal.aborted) done(result);
     } catch (error) {
       setWrong(error.message);
-      if (writes && !box.current?.open) window.alert(`${title}\n${error.message}`);
+      const report = sentIn === visit ? `${title}\n${error.message}` : 'A change from before this sign-in may have failed.';
+      if (writes && life.signal.aborted && !isAbort(error)) window.alert(report);
     }
     setBusy(false);
   }
+  // The event "close" comes a frame too late to stop a write. A field for a file has its own "cancel".
+  /** @param {Event} event */
+  function dismiss({ target, currentTarget }) {
+    if (target !== currentTarget) return;
+    box.current.close();
+    close();
+  }
   return html`
-    <dialog ref=${box} onClose=${close} aria-label=${title}>
+    <dialog ref=${box} onCancel=${dismiss} aria-label=${title}>
       <form onSubmit=${send}>
         <h2>${title}</h2>
         ${children}
         ${wrong && html`<p class="bad" role="alert">${wrong}</p>`}
         <div class="buttons">
           ${action && html`<button key="action" class="primary" aria-disabled=${busy}>${action}</button>`}
-          <button key="cancel" type="button" onClick=${() => box.current.close()}>${cancel}</button>
+          <button key="cancel" type="button" onClick=${dismiss}>${cancel}</button>
         </div>
       </form>
     </dialog>`;
 }
 
-/**
- * @param {{api: Api, why: string, now: Overview | null, close(): void,
- *   done(login: Login, password: string): unknown}} props
- */
+/** @param {{api: Api, why: string, now: Overview | null, close(): void, done(next: Session): void}} props */
 export function SignIn({ api, why, now, done, close }) {
+  const [typed, setTyped] = useState(false);
   if (!why && now?.passwords === false) {
     return html`
       <${Dialog} key="off" title="Authentication is off" cancel="Close" close=${close}>
@@ -69,13 +81,13 @@ export function SignIn({ api, why, now, done, close }) {
       <//>`;
   }
   /** @param {Fields} fields */
-  const submit = ({ user, password, paths }) => done({ name: user, paths }, password);
+  const submit = async (fields) => (await import('./access/session.js')).checkedSession(api, fields, setTyped);
   return html`
-    <${Dialog} title="Sign in" action="Sign in" close=${close} submit=${submit}>
+    <${Dialog} title="Sign in" action="Sign in" close=${close} submit=${submit} done=${done}>
       ${why && html`<p>${why}</p>`}
       <label>Name <input name="user" autocomplete="username" autofocus /></label>
       <label>Password <input name="password" type="password" autocomplete="current-password" /></label>
-      ${api.session.typed && html`
+      ${(typed || api.session.typed) && html`
         <label>Only these directories <input name="paths" placeholder="/app/" aria-describedby="paths" /></label>
         <p id="paths" class="dim">This member is too old to tell your rights.
           ${' '}Leave the field empty if you may read everything.</p>`}
@@ -84,26 +96,32 @@ export function SignIn({ api, why, now, done, close }) {
     <//>`;
 }
 
-// NewKey makes a key, or a directory, below the one that is shown. missing is a key to propose.
-/** @param {{api: Api, dir: boolean, within: string, missing?: string, close(): void, done(key: string): void}} props */
-export function NewKey({ api, dir, within, missing, close, done }) {
+// NewKey makes a key, or a directory, below the one that is shown. It keeps what is typed in the draft.
+/** @param {{draft: NewDraft, close(): void, done(key: string): void, denied(error: Failure): void}} props */
+export function NewKey({ draft, close, done, denied }) {
+  const { api, dir, within, missing } = draft;
+  const [first] = useState({ ...draft.fields });
+  /** @param {Targeted<HTMLInputElement>} event */
+  const keep = ({ target }) => { draft.fields[target.name] = target.value; };
   const start = api.names.title(api.names.inside(within)).replace(/\*$/, '');
   const proposed = missing && api.names.title(missing);
-  /** @param {Fields} fields */
-  async function make({ name, value, ttl }) {
+  /** @param {Fields} fields @param {AbortSignal} signal */
+  async function make({ name, value, ttl }, signal) {
     const key = name === proposed ? missing : api.names.fromText(name);
     if (key === api.names.top || !key || name === start && !missing) throw new Error('Give it a name.');
-    await explained('created', dir && api.makeDir ? api.makeDir(key, ttl)
-      : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl));
-    done(key);
+    const write = dir && api.makeDir ? api.makeDir(key, ttl, signal)
+      : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl, signal);
+    write.catch((error) => error.stranger && denied(error)); // this dialog covers the button that signs in
+    await explained('created', write);
+    return key;
   }
   return html`
     <${Dialog} title=${dir ? 'New directory' : 'New key'} action="Create" writes
-      close=${close} submit=${make}>
-      <label>Name <input name="name" defaultValue=${proposed ?? start} spellcheck="false"
+      close=${close} submit=${make} done=${done}>
+      <label>Name <input name="name" defaultValue=${first.name ?? proposed ?? start} onInput=${keep} spellcheck="false"
         autocomplete="off" autofocus /></label>
-      ${!dir && html`<label>Value <textarea name="value" spellcheck="false"></textarea></label>`}
-      <label>Expires after <input name="ttl" type="number" min="1" placeholder="never" /></label>
+      ${!dir && html`<label>Value <textarea name="value" defaultValue=${first.value} onInput=${keep} spellcheck="false"></textarea></label>`}
+      <label>Expires after <input name="ttl" defaultValue=${first.ttl} onInput=${keep} type="number" min="1" placeholder="never" /></label>
       <p class="dim">${api.newKeyHelp}</p>
     <//>`;
 }

@@ -4,7 +4,7 @@ import { RemoveAll } from './remove.js';
 
 // DirView shows what can be done with a whole directory.
 /** @param {DetailProps} props */
-export function DirView({ api, name, canWrite, denied, gone }) {
+export function DirView({ api, name, canWrite, denied, gone, goUp }) {
   const [note, setNote] = useState('');
   const [asked, setAsked] = useState(/** @type {{Form: Function, kind?: string} | null} */ (null)); // the open dialog
   /** @param {Failure} error */
@@ -30,5 +30,5 @@ export function DirView({ api, name, canWrite, denied, gone }) {
     </div>
     <p role="status">${note}</p>
     ${asked && html`<${asked.Form} api=${api} kind=${asked.kind} name=${name} report=${setNote}
-      close=${() => setAsked(null)} done=${gone} />`}`;
+      close=${() => setAsked(null)} gone=${gone} done=${goUp} />`}`;
 }

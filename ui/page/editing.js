@@ -1,5 +1,7 @@
 // The state of a key that is shown, and perhaps edited, apart from how it looks.
-import { codes, removed } from './api.js';
+import { useLayoutEffect } from 'preact';
+import { codes, isAbsent, ownDrafts, removed } from './api.js';
+import { listen } from './live.js';
 import { outcomeText } from './outcome.js';
 import { left, pretty } from './text.js';
 
@@ -12,14 +14,13 @@ export function toEditor(text) {
 }
 
 // Editing is one key: what the server has, what the user has written, and what somebody else has
-// written meanwhile. It is shown between enter and leave.
+// written meanwhile.
 class Editing {
   /** @type {Decoded | null} */ node = null;
   /** @type {Decoded | null} */ theirs = null;
   /** @type {Change | null} */ later = null;
   /** @type {(() => void) | null} */ render = null;
   /** @type {(error: Failure) => void} */ denied = () => {};
-  /** @type {(dirty: boolean) => void} */ mark = () => {};
   // doubts are the values of saves whose outcome is unknown, each with the text in the editor.
   /** @type {Map<string | null, string>} */ doubts = new Map();
   text = toEditor('');
@@ -31,6 +32,7 @@ class Editing {
   allowed = true;
   indented = false; // JSON is shown indented, which is no edit
   saves = 0;
+  index = 0; // of the newest event or read
 
   /** @param {Api} api @param {string} name */
   constructor(api, name) {
@@ -38,25 +40,27 @@ class Editing {
     this.name = name;
   }
 
-  // enter begins to call render() after each change, and denied(error) where signing in may help. mark(dirty) is called after
-  // leave, too: a save may still be under way.
-  /** @param {() => void} render @param {Editing['denied']} denied @param {Editing['mark']} mark */
-  enter(render, denied, mark) {
-    all.set(idOf(this), this);
+  // enter follows the key until the function that it returns is called. It calls render() after each
+  // change, and denied(error) where signing in may help.
+  /** @param {() => void} render @param {Editing['denied']} denied */
+  enter(render, denied) {
     const unsaved = this.doubts.size ? 'Perhaps saved: the outcome is unknown.' : 'This text is not saved yet.';
-    this.set({ render, denied, mark, user: this.api.session.user, allowed: true, note: this.dirty ? unsaved : '' });
-  }
-
-  leave() {
-    this.set({ render: null });
+    this.set({ render, denied, user: this.api.session.user, allowed: true, note: this.dirty ? unsaved : '' });
+    const stop = listen((event) => this.told(event));
+    return () => {
+      stop();
+      this.set({ render: null });
+    };
   }
 
   /** @param {Partial<Editing>} fields */
   set(fields) {
+    const { dirty } = this;
     Object.assign(this, fields);
-    this.mark(this.dirty);
-    if (this.render) this.render();
-    else if (!this.dirty) all.delete(idOf(this));
+    if (this.render || this.dirty || this.saving) all.add(this);
+    else all.delete(this);
+    if (dirty !== this.dirty) listUnsaved();
+    this.render?.();
   }
 
   /** @param {Decoded} node */
@@ -85,21 +89,23 @@ class Editing {
     return !!this.node && this.node.text !== null && this.draft !== this.text.shown;
   }
 
-  // told takes an event. Those of a save under way wait until it has ended.
+  // told takes an event, or the result of a read, in any order. During a save, the newest one waits.
   /** @param {Change} event */
   told(event) {
-    if (event.action === 'missed') this.again();
-    if (!this.node || !this.api.names.endsWith(this.name, event.node.key)) return;
+    const { key, dir, modifiedIndex } = event.node;
+    const concerned = removed(event) ? this.api.names.endsWith(this.name, key) : key === this.name;
+    if (!concerned || modifiedIndex < this.index) return;
+    this.index = modifiedIndex;
     if (this.saving) {
       this.later = event;
       return;
     }
-    if (event.node.modifiedIndex <= (this.theirs ?? this.node).modifiedIndex) return;
-    if (removed(event)) {
+    if (modifiedIndex <= ((this.theirs ?? this.node)?.modifiedIndex ?? 0)) return;
+    if (removed(event) || dir) {
       if (this.gone) return;
       const how = event.action === 'expire' ? 'has expired' : 'was removed';
       this.set({ gone: true, theirs: null, note: `This key ${how}. ${this.dirty ? 'Saving makes it anew.' : ''}` });
-    } else if (event.node.key === this.name) this.changed(this.api.decode(event.node));
+    } else this.changed(this.api.decode(event.node));
   }
 
   // changed takes what was written meanwhile, perhaps by a save that got no answer. Services write the
@@ -112,27 +118,32 @@ class Editing {
     else if (node.text !== null && node.text === this.node?.text) {
       this.set({ node, theirs: null, gone: false, note: this.gone ? '' : this.note });
     } else if (this.dirty) this.set({ theirs: node, gone: false, note: '' });
-    else this.show(node, 'It has just been changed.');
+    else this.show(node, this.node ? 'It has just been changed.' : '');
   }
 
-  // again looks at the key without an event: some were missed, or its TTL was refreshed, which has none.
-  async again() {
+  async read() {
     try {
       this.told({ action: 'set', node: await this.api.read(this.name) });
     } catch (error) {
-      if (error.code === codes.notFound) this.told({ action: 'delete', node: { key: this.name, modifiedIndex: Infinity } });
+      if (!isAbsent(error)) throw error;
+      this.told({ action: 'delete', node: { key: this.name, modifiedIndex: error.body.index } });
     }
   }
 
+  // again looks for a change that has no event, such as a refreshed TTL.
+  again() {
+    return this.read().catch(() => {});
+  }
+
   async save(over = this.node) {
-    if (!over) return;
+    if (!over || this.saving) return;
     const conditions = this.gone ? { prevExist: false } : { prevIndex: over.modifiedIndex };
     const sent = this.draft;
     const value = sent.replaceAll('\n', this.text.end);
     this.set({ saving: true, note: '' });
     try {
       const ttl = this.gone ? 0 : left(over);
-      const node = await this.api.write(this.name, value, conditions, ttl);
+      const node = await this.api.write(this.name, value, conditions, ttl, null);
       this.saved({ ...node, text: value, bytes: new TextEncoder().encode(value) }, sent);
     } catch (error) {
       if (error.unknown) this.doubts.set(value, sent);
@@ -164,7 +175,7 @@ class Editing {
       this.set(same ? { node, theirs: null, gone: false, note: 'Not saved: try again.' }
         : { theirs: node, gone: false });
     } else if (error.code === codes.notFound) {
-      this.set({ gone: true, note: 'Not saved: this key was removed. Saving again makes it anew.' });
+      this.set({ gone: true, theirs: null, note: 'Not saved: this key was removed. Saving again makes it anew.' });
     } else if (error.stranger) {
       this.set({ note: 'Not saved: sign in, and save again.' });
       this.denied(error);
@@ -174,20 +185,24 @@ class Editing {
   }
 }
 
-/** @type {Map<string, Editing>} */
-const all = new Map(); // the key that is shown, and those that were left with unsaved text
-
-/** @param {{api: Api, name: string}} key */
-const idOf = ({ api, name }) => `${api.word} ${name}`;
+/** @type {Set<Editing>} */
+const all = new Set(); // the key that is shown, and those that any user has left with unsaved text
 
 // editingOf returns the state of a key. Unsaved text is still there when its user comes back, or has signed in meanwhile.
 /** @param {Api} api @param {string} name */
-export function editingOf(api, name) {
-  const old = all.get(idOf({ api, name }));
-  return old && ['', api.session.user].includes(old.user) ? old : new Editing(api, name);
+export const editingOf = (api, name) => ownDrafts(api, all).find((edit) => edit.name === name) ?? new Editing(api, name);
+
+let listUnsaved = () => {};
+
+// ListUnsaved tells found which of the user's keys have unsaved text. There is nothing to draw.
+/** @param {{api: Api, found(keys: string[]): void}} props */
+export function ListUnsaved({ api, found }) {
+  listUnsaved = () => found(ownDrafts(api, all).filter((edit) => edit.dirty).map((edit) => edit.name));
+  useLayoutEffect(listUnsaved, [api.session.user]);
+  return null;
 }
 
 // The browser asks before it closes a page with unsaved text.
 addEventListener('beforeunload', (event) => {
-  if ([...all.values()].some((edit) => edit.dirty)) event.preventDefault();
+  if ([...all].some((edit) => edit.dirty)) event.preventDefault();
 });

@@ -22,6 +22,11 @@ export function Editor({ edit, writable }) {
   const colours = useColours(edit.name, copy);
   /** @param {Targeted<HTMLTextAreaElement>} event */
   const typed = ({ target }) => edit.set({ draft: target.value, note: '' });
+  /** @type {Ref<HTMLElement>} */
+  const field = useRef();
+  useEffect(() => { // a sign-in has interrupted the user
+    if (edit.dirty && document.activeElement?.id === 'user') field.current.focus();
+  }, []);
   const asked = useRef(false);
   // Rights are looked up when somebody begins to edit, not for each key that is read.
   async function begin() {
@@ -34,7 +39,7 @@ export function Editor({ edit, writable }) {
   function pressed(event) {
     if (!(event.ctrlKey || event.metaKey) || event.key !== 's') return;
     event.preventDefault();
-    if (writable && edit.dirty && !edit.theirs && !edit.saving) edit.save();
+    if (writable && edit.dirty && !edit.theirs) edit.save();
   }
   return html`
     ${edit.text.mixed && html`<p>Its lines end in different ways. Saving makes them all end alike.</p>`}
@@ -42,7 +47,7 @@ export function Editor({ edit, writable }) {
       <pre aria-hidden="true">${colours?.map(([kind, text]) => (
         kind ? html`<span class=${kind}>${text}</span>` : text)) ?? copy}${'\n'}</pre>
       <textarea key="text" aria-label="Value" spellcheck="false" readOnly=${!writable} value=${edit.draft} onFocus=${begin}
-        onInput=${typed} onKeyDown=${pressed}></textarea>
+        ref=${field} onInput=${typed} onKeyDown=${pressed}></textarea>
     </div>`;
 }
 

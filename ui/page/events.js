@@ -1,4 +1,4 @@
-import { html, useEffect, useState } from 'preact';
+import { html, useLayoutEffect, useState } from 'preact';
 import { removed } from './api.js';
 import { Excerpt, briefOf } from './excerpt.js';
 import { KeyLink } from './listing.js';
@@ -15,7 +15,7 @@ const maxEvents = 100;
 /** @param {{api: Api, name: string}} props */
 export function Events({ api, name }) {
   const [events, setEvents] = useState(/** @type {Seen[]} */ ([]));
-  useEffect(() => {
+  useLayoutEffect(() => {
     const abort = new AbortController();
     /** @param {Change[]} more @param {Date} [seen] */
     const add = (more, seen) => abort.signal.aborted || setEvents((old) => {
@@ -42,7 +42,7 @@ export function Events({ api, name }) {
     };
   }, [name]);
   return html`
-    <h3>What happens here</h3>
+    <h2>What happens here</h2>
     ${!events.length && html`<p class="dim">New changes show here at once. Earlier ones are in the history.</p>`}
     ${events.length > 0 && html`<table class="keys" aria-label="What happens here" aria-live="polite">
       <thead><tr><th class="key">key</th><th>change</th>${name !== api.names.top && html`<th>new value</th>`}<th class="time">seen</th></tr></thead>

@@ -52,7 +52,7 @@ export function Find({ api, search }) {
     const text = event.target.find.value.trim();
     const from = location.hash;
     const to = text && await addressOf(api, text);
-    if (to && location.hash === from) location.hash = to;
+    if (to && field.current && location.hash === from) location.hash = to;
   }
   return html`
     <form class="find" role="search" onSubmit=${submit}>

@@ -31,7 +31,7 @@ export function Header({ api, at, cluster, live, canWrite, signIn }) {
       <${Health} cluster=${cluster} />
       <span class="dim" role="status">${states[cluster.lost && live === 'live' ? 'lost' : live]}</span>
       ${!canWrite && html`<span class="dim">read-only</span>`}
-      <button onClick=${signIn} title=${user && 'Sign in as somebody else. Reloading the page signs out.'}>${user || 'Sign in'}</button>
+      <button id="user" onClick=${signIn} title=${user && 'Sign in as somebody else. Reloading the page signs out.'}>${user || 'Sign in'}</button>
     </header>`;
 }
 

@@ -21,29 +21,29 @@ async function expiresElsewhere(api, node) {
 }
 
 // move reads the key again, because its TTL may have been renewed without an event.
-/** @param {Api} api @param {string} from @param {string} to */
-async function move(api, from, to) {
+/** @param {Api} api @param {string} from @param {string} to @param {AbortSignal} signal */
+async function move(api, from, to, signal) {
   if (!to || to === from || to === api.names.top) throw new Error('give it a new name');
   if (api.version === 'v2' && /\/\.\.?(\/|$)/.test(to)) throw new Error('a name cannot be . or ..');
   const node = await api.read(from);
   if (await expiresElsewhere(api, node)) {
     throw new Error('this shared key expires through the other API. Rename it there');
   }
-  await api.rename(node, to);
+  await api.rename(node, to, signal);
 }
 
 /** @param {Props} props */
 export function Rename({ api, edit, close }) {
   const title = api.names.title(edit.name);
-  /** @param {Fields} fields */
-  async function rename({ name }) {
+  /** @param {Fields} fields @param {AbortSignal} signal */
+  async function rename({ name }, signal) {
     const to = name === title ? edit.name : api.names.fromText(name);
-    await explained('renamed', move(api, edit.name, to));
-    location.replace(api.names.link(to));
+    await explained('renamed', move(api, edit.name, to, signal));
+    return api.names.link(to);
   }
   return html`
     <${Dialog} title=${`Rename ${visible(title)}`} action="Rename" writes
-      close=${close} submit=${rename}>
+      close=${close} submit=${rename} done=${location.replace.bind(location)}>
       <label>New name <input name="name" defaultValue=${title} spellcheck="false" autocomplete="off"
         required autofocus /></label>
       <p class="dim">The key keeps its value and its ${api.version === 'v2' ? 'TTL' : 'lease'}.${' '}
@@ -56,17 +56,16 @@ export function Rename({ api, edit, close }) {
 export function ChangeTTL({ api, edit, close }) {
   const [seen] = useState(edit.node);
   const [seconds] = useState(left(seen) || '');
-  /** @param {Fields} fields */
-  async function change({ ttl }) {
+  /** @param {Fields} fields @param {AbortSignal} signal */
+  async function change({ ttl }, signal) {
     const node = await api.read(edit.name);
-    await explained('changed', api.setTTL(node.text === seen.text ? node : seen, ttl));
+    await explained('changed', api.setTTL(node.text === seen.text ? node : seen, ttl, signal));
     await edit.again();
     edit.set({ note: ttl ? 'The TTL was changed.' : 'The key has no TTL now.' });
-    close();
   }
   return html`
     <${Dialog} title=${`TTL of ${visible(api.names.title(edit.name))}`} action="Set" writes
-      close=${close} submit=${change}>
+      close=${close} submit=${change} done=${close}>
       <label>Expires after <input name="ttl" type="number" min="1" placeholder="never"
         defaultValue=${seconds} autofocus /></label>
       <p class="dim">In seconds from now. Leave it empty to make the key permanent.</p>

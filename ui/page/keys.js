@@ -1,15 +1,18 @@
 import { html, useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact';
-import { permits, rootOf } from './api.js';
+import { ownDrafts, permits } from './api.js';
 import { TreeView } from './treeview.js';
 import { View, show } from './view.js';
 
-/** @typedef {{sign?: string, onArrival?: boolean, dir?: boolean, within?: string, missing?: string}} Asking the open dialog */
+/** @typedef {{sign: string, onArrival?: boolean}} Asking why the user is asked to sign in */
+
+/** @type {Set<NewDraft>} */
+const newKeys = new Set(); // the dialogs "New key" that their users have not closed
 
 const loadAccessView = async () => (await import('./access/view.js')).AccessView;
 const whoAreYou = 'This server wants to know who you are.';
 
 /** @param {Api} api */
-const sessionOf = async (api, login = api.session.login) => (await import('./access/session.js')).sessionOf(api, login);
+const sessionOf = async (api) => (await import('./access/session.js')).sessionOf(api);
 
 // identified returns an API once it is known who uses it.
 /** @param {Api} api */
@@ -22,11 +25,11 @@ export async function identified(api) {
 /** @param {Session} session @param {Tree} tree @param {Place} at */
 function needsName({ user, grants }, tree, { key = tree.names.top }) {
   if (user) return false;
-  return !grants.length || !(rootOf(tree, key) || permits(grants, key) || tree.rootsBelow(key));
+  return !grants.length || !(tree.covers(key) || permits(grants, key));
 }
 
-// useTree returns the tree of the user's keys, and replaces it when the user or the rights change.
-// failed takes the error of a read, and enter signs a user in.
+// useTree returns the tree of the user's keys, and replaces it when the rights change.
+// failed takes the error of a read, and reveal opens the way to a key.
 /**
  * @param {Pick<KeysProps, 'api' | 'at' | 'begun'>} props
  * @param {(note: string) => void} setNote @param {(asking: Asking | null) => void} setAsking
@@ -38,13 +41,11 @@ function useTree({ api, at, begun }, setNote, setAsking) {
   const [tree, setTree] = useState(() => new api.Tree(session.known ? session.roots : [], changed).ask(at.key));
   const renewal = useRef(/** @type {Promise<unknown> | null} */ (null)); // the recheck under way
 
-  /** @param {Session} next */
-  async function begin(next, fresh = new api.Tree(next.roots, changed)) {
-    await fresh.begin(next.barred ? undefined : at.key);
-    Object.assign(session, next);
-    const stranger = next.barred || needsName(next, fresh, at);
+  async function begin(fresh = new api.Tree(session.roots, changed)) {
+    await fresh.begin(session.barred ? undefined : at.key);
+    const stranger = session.barred || needsName(session, fresh, at);
     if (stranger && !at.access) setAsking({ sign: whoAreYou, onArrival: true });
-    if (next.roots.length) begun(fresh.whole && !fresh.rows().length);
+    if (fresh.roots.length) begun(fresh.whole && !fresh.rows().length);
     setTree(fresh);
     setNote('');
   }
@@ -55,8 +56,8 @@ function useTree({ api, at, begun }, setNote, setAsking) {
     if (refusal.stranger && session.user) throw refusal;
     const next = await sessionOf(api);
     const differs = [tree, session].some(({ roots }) => JSON.stringify(roots) !== JSON.stringify(next.roots));
-    if (differs) return begin(next);
     Object.assign(session, next);
+    if (differs) return begin();
     setAsking({ sign: next.user ? `${next.user} may not read that.` : whoAreYou });
   }
 
@@ -72,81 +73,65 @@ function useTree({ api, at, begun }, setNote, setAsking) {
     }).finally(() => { renewal.current = null; });
   }
 
-  // include adds a readable key to the tree, so that the watch and the search cover it.
+  // reveal adds a readable key to the tree if necessary, so that the watch and the search cover it.
   /** @param {string} key */
-  async function include(key) {
+  async function reveal(key) {
+    if (tree.covers(key)) return tree.reveal(key);
     const { roots, grants } = session;
     if (!permits(grants, key)) return;
     const { rootsWith } = await import('./access/session.js');
     const wider = new api.Tree(await rootsWith(api, tree.roots, key), changed);
     await wider.begin(key);
-    if (session.roots !== roots) return; // the user or the rights have changed meanwhile
+    if (session.roots !== roots) return; // the roots have changed meanwhile
+    if (!wider.covers(key)) return; // v3 has found a directory, which the page opens next
     session.roots = wider.roots;
-    wider.unsaved = tree.unsaved;
     setTree(wider);
   }
 
+  const [attempt, tryAgain] = useReducer((n) => n + 1, 0);
   useLayoutEffect(() => { // which does not wait for the browser to draw the page without keys
-    let timer = 0;
-    async function first() {
-      try {
-        await identified(api);
-        await begin(session, tree.roots === session.roots ? tree : undefined);
-      } catch (error) {
-        failed(error);
-        if (!error.denied) timer = setTimeout(first, 2000); // the server is starting, or away
-      }
-      show();
-    }
-    first();
-    return () => clearTimeout(timer);
-  }, []);
+    identified(api).then(() => begin(tree.roots === session.roots ? tree : undefined)).catch((error) => {
+      failed(error);
+      if (!error.denied) setTimeout(tryAgain, 2000); // the server is starting, or away
+    }).then(show);
+  }, [attempt]);
+  return { tree, failed, reveal };
+}
 
-  /** @param {Login} login @param {string} password */
-  async function enter(login, password) {
-    await renewal.current;
-    let undo, next;
-    try {
-      undo = await api.signIn(login.name, password);
-      next = await sessionOf(api, login);
-      session.typed = next.typed;
-      await begin(next);
-    } catch (error) {
-      undo?.();
-      changed();
-      if (!error.denied || (next && !next.typed)) throw error;
-      throw new Error(next ? 'Wrong name or password, or you have to name other directories.' : 'Wrong name or password.');
-    }
-    setAsking(null);
+// useNewKey returns the draft of the dialog "New key", which outlives a visit, and functions that open and close it.
+/** @param {Api} api */
+function useNewKey(api) {
+  const [, changed] = useReducer((n) => n + 1, 0);
+  const [draft] = ownDrafts(api, newKeys);
+  if (draft) draft.user = api.session.user;
+  /** @type {DetailProps['make']} */
+  function make(dir, within, missing) {
+    if (!draft) newKeys.add({ api, user: api.session.user, dir, within, missing, fields: {} });
+    changed();
   }
-  return { tree, failed, include, enter };
+  return { draft, make, close: () => newKeys.delete(draft) && changed() };
 }
 
 // Keys is the page for the keys of one API: their tree, what is at the place that the address says, and the dialogs. It calls
 // begun(empty) when the first keys are there.
 /** @param {KeysProps} props */
-export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
+export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, signedIn }) {
   const [live, setLive] = useState('');
   const [asking, setAsking] = useState(/** @type {Asking | null} */ (null));
   const [note, setNote] = useState('');
   const [removal, setRemoval] = useState(/** @type {Removal | null} */ (null));
   const [shares, setShares] = useState(/** @type {string[]} */ ([]));
-  const { tree, failed, include, enter } = useTree({ api, at, begun }, setNote, setAsking);
-  const { names, session, session: { user } } = api;
+  const [unsaved, setUnsaved] = useState(/** @type {string[]} */ ([]));
+  const { draft, make, close } = useNewKey(api);
+  const { tree, failed, reveal } = useTree({ api, at, begun }, setNote, setAsking);
+  const { names, session } = api;
   /** @param {string} key */
   const go = (key) => { location.hash = names.link(key); };
 
-  // No key is read before the rights are known, or while a stranger is asked to sign in.
-  const mayRead = (tree.whole || tree.begun) && !asking?.onArrival;
-  const outside = mayRead && at.key && !rootOf(tree, at.key) && !tree.rootsBelow(at.key) ? at.key : '';
-  useEffect(() => {
-    if (outside) include(outside).catch(() => {}); // the view of the key says what is wrong
-  }, [at.key, mayRead, session.login]);
-  useEffect(() => setNote(''), [at.key]);
-  useEffect(() => {
-    if (!tree.begun || !mayRead || !at.key || at.key === names.top) return;
-    tree.reveal(at.key).catch((error) => { if (error.code !== api.codes.notFound) failed(error); });
-  }, [tree, tree.begun, mayRead, at.key]);
+  // No key is read while a stranger is asked to sign in, or before the tree, where the watch begins.
+  const mayRead = tree.begun && !asking?.onArrival;
+  const outside = at.key && !tree.covers(at.key);
+  useEffect(() => setNote(''), [at.key, live]);
   const view = (at.cluster && 'Cluster') || (at.access && 'Access');
   const atStart = !view && !at.search && !at.key;
   const shown = atStart && tree.begun ? names.top : at.key;
@@ -154,18 +139,10 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
   useEffect(() => { document.title = title ? `${title} – Pando` : 'Pando'; }, [title]);
   const follows = tree.begun && tree.roots.length > 0 && !(session.barred && tree.whole);
 
-  /** @type {DetailProps['make']} */
-  const make = (dir, within, missing) => setAsking({ dir, within, missing });
-  const close = () => setAsking(null);
   /** @param {string} key */
   const created = (key) => {
     close();
     go(key);
-  };
-  /** @param {Removal} what */
-  const gone = (what) => {
-    setRemoval(what);
-    go(names.parent(what.name));
   };
   /** @param {string} key */
   const open = (key, more = false) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed);
@@ -175,30 +152,31 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun }) {
       <${View} of="Follow" api=${api} tree=${tree} lost=${cluster.lost} state=${setLive} denied=${failed} />`}
     <${View} of="Look" closely=${!!at.cluster || asking?.sign === ''} cluster=${cluster} looked=${looked} />
     ${session.known && html`
-      <${View} of="ListShares" key=${'shares of ' + user} api=${api} now=${cluster.now} found=${setShares} />`}
+      <${View} of="ListShares" api=${api} now=${cluster.now} found=${setShares} />`}
+    <${View} of="ListUnsaved" api=${api} found=${setUnsaved} />
     <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${follows && !outside && live}
       canWrite=${canWrite} at=${at} signIn=${() => setAsking({ sign: '' })} />
     ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
     ${removal && html`<${View} of="Removed" key=${removal.index} api=${api} ...${removal} close=${() => setRemoval(null)} />`}
-    ${asking?.sign !== undefined && html`
-      <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${close} done=${enter} />`}
-    ${asking?.within !== undefined && html`<${View} of="NewKey" api=${api} ...${asking} close=${close} done=${created} />`}
+    ${draft && html`<${View} of="NewKey" key=${draft} draft=${draft} close=${close} done=${created} denied=${failed} />`}
+    ${asking && html`
+      <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${() => setAsking(null)} done=${signedIn} />`}
     <main class=${view ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
       <nav aria-label="Tree">
         ${v3 === 'used' && html`<${Choice} home=${names.home} />`}
         <${Tools} api=${api} tree=${tree} at=${at} canWrite=${canWrite} make=${make} failed=${failed} />
         ${session.note && html`<p class="note" role="status">${session.note}</p>`}
-        <${TreeView} tree=${tree} shares=${shares} selected=${at.key} select=${go} open=${open} />
+        <${TreeView} tree=${tree} shares=${shares} unsaved=${unsaved} selected=${at.key} select=${go} open=${open} />
         ${v3 === 'unused' && html`<a class="foot" href="#v3">Keys of the v3 API</a>`}
       </nav>
       ${at.cluster && html`<${View} of="ClusterView" cluster=${cluster} api=${api} shares=${shares} />`}
       ${at.access && session.known && html`
-        <${View} of="Later" key=${'access of ' + user} load=${loadAccessView} api=${api} both=${v3 === 'used' || v3 === 'unused'} />`}
+        <${View} of="Later" load=${loadAccessView} api=${api} both=${v3 === 'used' || v3 === 'unused'} />`}
       ${at.search && mayRead && html`
         <${View} of="Search" api=${api} other=${other} text=${at.search} values=${at.values} hidden=${tree.hidden} />`}
-      ${shown && mayRead && html`<${View} of="Detail" key=${user} api=${api} name=${shown} shares=${shares}
-        known=${shown === names.top ? { dir: true } : tree.find(shown)} canWrite=${canWrite} denied=${failed} make=${make}
-        mark=${tree.mark.bind(tree)} gone=${gone} other=${other} hidden=${tree.hidden} roots=${tree.rootsBelow(shown)} />`}
+      ${shown && mayRead && html`<${View} of="Detail" api=${api} tree=${tree} name=${shown} shares=${shares}
+        reveal=${() => reveal(shown)} canWrite=${canWrite} denied=${failed} make=${make} other=${other}
+        gone=${setRemoval} goUp=${() => go(names.parent(shown))} />`}
     </main>`;
 }
 

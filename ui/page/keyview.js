@@ -1,36 +1,32 @@
-import { html, useEffect, useState } from 'preact';
+import { html, useEffect, useLayoutEffect, useState } from 'preact';
 import { now } from './api.js';
 import { download } from './download.js';
 import { editingOf } from './editing.js';
 import { Conflict, Editor, Format } from './editor.js';
 import { Later } from './later.js';
-import { listen } from './live.js';
+import { useCurrent } from './live.js';
 import { RemoveKey } from './remove.js';
 import { duration, hex, left, maxShown, size as sizeOf } from './text.js';
 
 const doubtPause = 2000; // ms between two reads while the outcome of a save is unknown
 
+// isLarge takes the size of a response, in which base64 takes a third more.
+export const isLarge = (size = 0) => size > maxShown * 1.4;
+
 // KeyView shows a key, and changes it if the page and the user may.
 /** @param {DetailProps & {size: number, saved(): void}} props */
-export function KeyView({ api, name, size, canWrite, denied, gone, mark, saved }) {
+export function KeyView({ api, tree, name, size, canWrite, denied, gone, goUp, saved }) {
   const [, render] = useState(0);
   const [e] = useState(() => editingOf(api, name));
   const [removing, setRemoving] = useState(false);
   const [asking, setAsking] = useState(/** @type {'Rename' | 'ChangeTTL' | null} */ (null));
-  const large = size > maxShown * 1.4; // base64 takes a third more
+  const large = isLarge(size);
   /** @param {Failure} error */
   const failed = (error) => (error.denied ? denied(error) : e.set({ note: error.message }));
 
-  useEffect(() => {
-    e.enter(() => render((n) => n + 1), denied, (dirty) => mark(name, dirty));
-    if (e.dirty) e.again();
-    else if (!large) api.read(name).then((node) => e.show(node), failed);
-    const stop = listen((event) => e.told(event));
-    return () => {
-      stop();
-      e.leave();
-    };
-  }, []);
+  useLayoutEffect(() => e.enter(() => render((n) => n + 1), denied), []);
+  // An event brings the new value, so only missed events need another read.
+  const { error } = useCurrent({ read: async () => large || e.read(), concerns: () => false, denied }, [tree, large]);
   useEffect(() => { if (e.saves) saved(); }, [e.saves]);
   useEffect(() => { // the watch does not tell of hidden keys
     if (!e.doubts.size || !name.includes('/_')) return undefined;
@@ -42,19 +38,19 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark, saved }
     const { bytes } = await api.read(name);
     download(new Blob([bytes]), api.names.base(name));
   }
-  /** @param {Removal} removal */
-  function removed(removal) {
+  function removed() {
     e.set({ draft: e.text.shown });
-    gone(removal);
+    goUp();
   }
 
   if (large || e.node && e.node.bytes.length > maxShown) {
     return html`<p>This value has more than 1 MB, too much to show.</p>
       <div class="buttons"><button onClick=${() => save().catch(failed)}>Download</button></div>`;
   }
-  if (!e.node) return html`<p role="status">${e.note}</p>`;
+  if (!e.node) return html`<p role="status">${error?.message ?? e.note}</p>`;
   const writable = canWrite && e.allowed;
   return html`
+    ${error && html`<p class="bad" role="status">This value may be out of date: ${error.message}</p>`}
     <${Facts} edit=${e} />
     ${e.node.text === null
       ? html`<p>This value is not text, so it cannot be edited here.</p><pre class="hex" tabindex="0">${hex(e.node.bytes)}</pre>`
@@ -75,7 +71,7 @@ export function KeyView({ api, name, size, canWrite, denied, gone, mark, saved }
     </div>
     ${asking && html`<${Later} key=${asking} load=${async () => (await import('./keydialogs.js'))[asking]}
       api=${api} edit=${e} close=${() => setAsking(null)} />`}
-    ${removing && html`<${RemoveKey} api=${api} name=${name} node=${e.node} close=${() => setRemoving(false)} done=${removed} />`}`;
+    ${removing && html`<${RemoveKey} api=${api} name=${name} node=${e.node} close=${() => setRemoving(false)} gone=${gone} done=${removed} />`}`;
 }
 
 const overdue = 2000; // ms that a key may still be there after its time

@@ -1,81 +1,54 @@
 // What a directory holds, live and in pages.
 import { html, useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact';
-import { codes, removed } from './api.js';
+import { isAbsent, removed } from './api.js';
 import { visible } from './escapes.js';
 import { Excerpt } from './excerpt.js';
-import { listen } from './live.js';
+import { mayPass, useCurrent } from './live.js';
 import { duration, left, renewalPause } from './text.js';
-import { drawDelay } from './tree.js';
 
 const pageSize = 50;
 
-/** @typedef {Contents & {from?: string, error?: Failure}} Page from is where it begins */
+/** @typedef {Contents & {from: string}} Page from is where it begins */
 
 // concerns reports whether an event may change a page. A new value of a key elsewhere does not.
-/** @param {Api} api @param {string} dir @param {Contents | null} page @param {Change} event */
+/** @param {Api} api @param {string} dir @param {Contents | undefined} page @param {Change} event */
 function concerns({ names, version }, dir, page, event) {
   const { key } = event.node;
-  if (event.action === 'missed' || names.endsWith(dir, key)) return true;
+  if (names.endsWith(dir, key)) return true;
   if (!names.isBelow(key, dir)) return false;
   const isNew = version === 'v2' ? !event.prevNode : event.action === 'create';
   return !page || isNew || removed(event) || page.nodes.some((node) => node.key === key);
 }
 
-/** @param {Failure} error */
-const isLasting = (error) => error.denied || error.code === codes.notFound;
-
-// followPage reads a page, and again after each change, until the function that it returns is called.
-// The longer a read takes, the longer it pauses, so a busy directory costs the server little.
-/** @param {Api} api @param {string} dir @param {{from: string, hidden?: boolean}} options @param {(page: Page) => void} show */
-function followPage(api, dir, { from, hidden }, show) {
-  /** @type {Page} */
-  let page = { nodes: [], next: '' };
-  let [reading, ended] = [false, false];
-  let [due, notBefore] = [0, 0];
-  async function read() {
-    const begun = performance.now();
-    if (reading || document.hidden || begun < Math.max(due, notBefore)) return;
-    [reading, due] = [true, Infinity];
-    page = await api.contents(dir, { from, hidden, limit: pageSize, known: page.nodes }).catch((error) => {
-      if (error.code === codes.notFound && api.session.roots.some(({ key }) => key === dir)) return { nodes: [], next: '' };
-      return isLasting(error) ? { nodes: [], next: '', error } : { ...page, error };
+/** @type {(api: Api, dir: string, from: string, hidden?: boolean) => Source<Page>} */
+const pageOf = (api, dir, from, hidden) => ({
+  async read(_, last) {
+    const page = await api.contents(dir, { from, hidden, limit: pageSize, known: last?.nodes ?? [] }).catch((error) => {
+      if (isAbsent(error) && api.session.roots.some(({ key }) => key === dir)) return { nodes: [], next: '' };
+      throw error;
     });
-    const now = performance.now();
-    const passing = page.error && !isLasting(page.error);
-    due = Math.min(due, now + Math.min(passing ? 2000 : Infinity, ...page.nodes.map(renewalPause)));
-    notBefore = now + Math.min(5000, 300 + 5 * (now - begun));
-    reading = false;
-    if (!ended) show({ ...page, from });
-  }
-  const timer = setInterval(read, drawDelay);
-  const stop = listen((event) => {
-    if (!page.error?.denied && concerns(api, dir, reading ? null : page, event)) due = 0;
-  });
-  read();
-  return () => {
-    ended = true;
-    clearInterval(timer);
-    stop();
-  };
-}
+    return { ...page, from };
+  },
+  concerns: (event, page) => concerns(api, dir, page, event),
+  pause: (page) => Math.min(...page.nodes.map(renewalPause)),
+});
 
 /** @param {Failure} error */
 function explain(error) {
   if (error.denied) return 'You may not list this directory.';
-  return error.code === codes.notFound ? 'This directory is gone.' : `This list is not up to date: ${error.message}`;
+  return isAbsent(error) ? 'This directory is gone.' : `This list is not up to date: ${error.message}`;
 }
 
-/** @param {{api: Api, name: string, hidden?: boolean}} props */
-export function Listing({ api, name, hidden }) {
+/** @param {{api: Api, name: string, tree: Tree}} props */
+export function Listing({ api, name, tree }) {
   const [starts, setStarts] = useState(['']); // of the pages up to the wanted one
-  const [page, setPage] = useState(/** @type {Page | null} */ (null));
   const [shown, setShown] = useState(name !== api.names.top); // others may be watching when the page opens
   const from = starts[starts.length - 1];
-  useEffect(() => followPage(api, name, { from, hidden }, setPage), [from, hidden]);
+  const { answer: page, error } = useCurrent(pageOf(api, name, from, tree.hidden), [from, tree, tree.hidden]);
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => { box.current?.closest('section')?.scrollTo(0, 0); }, [page?.from]);
-  if (!page) return html`<p class="dim">Loading…</p>`;
-  const { nodes, next, error } = page;
+  if (!page && !error) return html`<p class="dim">Loading…</p>`;
+  const { nodes, next } = page && (!error || mayPass(error)) ? page : { nodes: [], next: '' };
   const timed = nodes.some((node) => node.expiration || node.lease);
   // The buttons are never disabled, for they would lose the keyboard's focus.
   return html`
@@ -84,7 +57,7 @@ export function Listing({ api, name, hidden }) {
       ${(from || next) && html`<div class="buttons pages">
         <button aria-disabled=${!from} onClick=${() => from && setStarts(starts.slice(0, -1))}>Previous</button>
         <span class="dim" role="status">Page ${starts.length}</span>
-        <button aria-disabled=${!next} onClick=${() => next && page.from === from && setStarts([...starts, next])}>Next</button>
+        <button aria-disabled=${!next} onClick=${() => next && page?.from === from && setStarts([...starts, next])}>Next</button>
       </div>`}
       ${!error && !nodes.length && html`<p class="dim">${from ? 'No more keys.' : emptyText(api, name)}</p>`}
       ${nodes.length > 0 && html`<table class="keys" aria-label="Contents">

@@ -1,7 +1,8 @@
 // One recursive watch for the whole page: a browser allows six connections to a host. It is closed
 // while the tab is hidden.
-import { useLayoutEffect } from 'preact';
+import { useLayoutEffect, useState } from 'preact';
 import { codes } from './api.js';
+import { drawDelay } from './tree.js';
 
 /** @type {Set<(event: Change) => void>} */
 const listeners = new Set();
@@ -12,6 +13,51 @@ const listeners = new Set();
 export function listen(told) {
   listeners.add(told);
   return () => listeners.delete(told);
+}
+
+// mayPass reports whether a failure may be over soon. Without a status, there was no response.
+/** @param {Failure} error */
+export const mayPass = ({ status = 500 }) => status >= 500 || [408, 429, 499].includes(status);
+
+// useCurrent keeps a view current. It reads when an input changes, after a failure that may pass, and
+// after each event that concerns the view, even if the event has overtaken the last read. The longer a
+// read takes, the longer it pauses, so a busy key costs the server little. A refusal ends the reads,
+// because it counts as a guess. It returns the last answer, and the error if the last read has failed.
+/** @template T @param {Source<T>} source @param {unknown[]} inputs */
+export function useCurrent({ read, concerns, pause, retry = 2000, denied }, inputs) {
+  const [shown, show] = useState(/** @type {Current<T>} */ ({}));
+  useLayoutEffect(() => {
+    const abort = new AbortController();
+    let last = /** @type {Current<T>} */ ({ answer: shown.answer });
+    let [reading, due, notBefore] = [false, 0, 0];
+    async function readIfDue() {
+      const begun = performance.now();
+      if (reading || document.hidden || last.error?.denied || begun < Math.max(due, notBefore)) return;
+      [reading, due] = [true, Infinity];
+      last = await read(abort.signal, last.answer).then((answer) => ({ answer }), (error) => ({ ...last, error }));
+      if (abort.signal.aborted) return;
+      const { answer, error } = last;
+      const now = performance.now();
+      const wait = error ? mayPass(error) && retry : answer && pause?.(answer);
+      due = Math.min(due, now + (wait || Infinity));
+      notBefore = now + Math.min(5000, 300 + 5 * (now - begun));
+      reading = false;
+      show(last);
+      if (error?.denied) denied?.(error);
+    }
+    const timer = setInterval(readIfDue, drawDelay);
+    const stop = listen((event) => {
+      if (concerns && (event.action === 'missed' || concerns(event, reading ? undefined : last.answer))) due = 0;
+    });
+    if (shown.error) show(last);
+    readIfDue();
+    return () => {
+      abort.abort();
+      clearInterval(timer);
+      stop();
+    };
+  }, inputs);
+  return shown;
 }
 
 // Follow keeps a tree up to date for as long as it is shown. There is nothing to draw.
@@ -27,13 +73,13 @@ export function Follow(props) {
 /** @param {{api: Api, tree: Tree, state(state: string): void, denied(error: Failure): void}} props */
 function follow({ api, tree, state, denied }) {
   let abort = new AbortController();
-  let ended = false;
 
   /** @param {Change} event */
   const tell = (event) => listeners.forEach((told) => told(event));
 
   /** @param {AbortSignal} signal */
   async function once(signal) {
+    tree.since ||= tree.index;
     for await (const event of api.watch({ tree, signal, begun: () => state('live') })) {
       tree.apply(event);
       if (event.node) tell(event);
@@ -43,20 +89,20 @@ function follow({ api, tree, state, denied }) {
   /** @param {AbortSignal} signal */
   async function run(signal) {
     let pause = 500;
-    let missed = false;
     while (!signal.aborted) {
       try {
-        if (missed) {
+        if (tree.stale) {
           await tree.reload();
+          if (signal.aborted) return;
+          tree.stale = false;
           tell({ action: 'missed', node: { key: '', modifiedIndex: 0 } });
         }
-        missed = false;
         await once(signal);
         pause = 500;
       } catch (error) {
         if (signal.aborted) return;
-        if (error.code === codes.historyCleared && !missed) {
-          missed = true;
+        if (error.code === codes.historyCleared && !tree.stale) {
+          tree.forgetEvents();
           continue;
         }
         state(error.denied ? 'denied' : 'lost');
@@ -69,14 +115,13 @@ function follow({ api, tree, state, denied }) {
 
   function visible() {
     abort.abort();
-    if (document.hidden || ended) return;
+    if (document.hidden) return;
     abort = new AbortController();
     run(abort.signal);
   }
   document.addEventListener('visibilitychange', visible);
   visible();
   return () => {
-    ended = true;
     document.removeEventListener('visibilitychange', visible);
     abort.abort();
   };

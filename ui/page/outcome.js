@@ -14,8 +14,12 @@ function reasonOf({ stranger, denied, code, message }) {
 export const outcomeText = (done, error) => (
   `${error.unknown ? 'Perhaps' : 'Not'} ${done}: ${reasonOf(error)}.`);
 
+// isAbort reports whether a dialog or a visit has ended before the next write was sent.
+/** @param {Error} error */
+export const isAbort = (error) => error.name === 'AbortError';
+
 // explained waits for a write, and throws an error that a dialog can show.
 /** @template T @param {string} done @param {Promise<T>} write */
 export const explained = (done, write) => write.catch((error) => {
-  throw new Error(outcomeText(done, error));
+  throw isAbort(error) ? error : new Error(outcomeText(done, error));
 });

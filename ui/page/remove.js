@@ -6,40 +6,41 @@ import { Later } from './later.js';
 import { explained } from './outcome.js';
 import { keyCount } from './text.js';
 
-/** @typedef {{api: Api, name: string, close(): void, done(removal: Removal): void}} Props */
+/** @typedef {{api: Api, name: string, close(): void, done(): void, gone: DetailProps['gone']}} Props */
 
 // RemoveKey removes a key if it has the value that it had when the question was asked.
 /** @param {Props & {node: Decoded}} props */
-export function RemoveKey({ api, name, node, close, done }) {
+export function RemoveKey({ api, name, node, close, done, gone }) {
   const [seen] = useState(node);
   const current = node.text !== null && node.text === seen.text ? node : seen;
-  const remove = async () => done({ name, index: await explained('removed', api.remove(current)) });
+  /** @param {Fields} _ @param {AbortSignal} signal */
+  const remove = async (_, signal) => gone({ name, index: await explained('removed', api.remove(current, signal)) });
   return html`
     <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" writes
-      close=${close} submit=${remove}>
+      close=${close} submit=${remove} done=${done}>
       ${(node.expiration || node.lease) && html`<p>This key expires, so an undo does not bring it back.</p>`}
     <//>`;
 }
 
 // RemoveAll removes a directory once the user has entered the number of its keys.
 /** @param {Props} props */
-export function RemoveAll({ api, name, close, done }) {
+export function RemoveAll({ api, name, close, done, gone }) {
   const [found, setFound] = useState(/** @type {Counted | null} */ (null));
   const [wrong, setWrong] = useState('');
   const count = () => api.count(name).then(setFound);
   useEffect(() => { count().catch((error) => setWrong(error.message)); }, []);
-  /** @param {Fields} fields */
-  async function remove({ typed }) {
+  /** @param {Fields} fields @param {AbortSignal} signal */
+  async function remove({ typed }, signal) {
     if (!found) throw new Error('The keys are not counted yet.');
     if (typed.replace(/[ ,.]/g, '') !== String(found.keys)) throw new Error(`Enter ${found.keys} to remove them.`);
-    const result = await explained('removed', api.removeAll(name, found));
-    if (result) return done({ name, ...result });
+    const result = await explained('removed', api.removeAll(name, found, signal));
+    if (result) return gone({ name, ...result });
     await count();
     throw new Error('Nothing was removed: there are new keys. Look at the number again.');
   }
   return html`
     <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" writes
-      close=${close} submit=${remove}>
+      close=${close} submit=${remove} done=${done}>
       <p role="status" class=${wrong && 'bad'}>
         ${found ? html`This removes <strong>${keyCount(found.keys)}</strong>.` : wrong || 'Counting…'}
         ${found?.lacksHidden && ' It also removes any names that begin with _, which only root can count or bring back.'}</p>

@@ -1,17 +1,18 @@
 // The keys that have a text in their names or values.
-import { html, useEffect, useState } from 'preact';
-import { ApiError, codes } from './api.js';
+import { html, useState } from 'preact';
+import { ApiError, isAbsent } from './api.js';
 import { visible } from './escapes.js';
 import { Excerpt, briefOf, marked } from './excerpt.js';
 import { Later } from './later.js';
+import { useCurrent } from './live.js';
 import { keyCount } from './text.js';
 
 const maxHits = 500;
 const maxElsewhere = 10; // hits of the other API
 
 /**
- * @typedef {{hits: Brief[], values?: boolean, done?: boolean, more?: boolean, error?: Failure}} Result
- * @typedef {Pick<DetailProps, 'api' | 'other' | 'hidden'> & {text: string, values?: boolean}} Asked
+ * @typedef {{hits: Brief[], values?: boolean, done?: boolean, more?: boolean}} Result
+ * @typedef {Pick<DetailProps, 'api' | 'other'> & {text: string, hidden?: boolean, values?: boolean}} Asked
  */
 
 // hitsIn searches one root of the tree. The APIs search only below directories.
@@ -33,39 +34,38 @@ async function* hitsIn(api, { key, kind }, text, options) {
 function useHits({ api, text, values, hidden }, most) {
   const [result, setResult] = useState(/** @type {Result} */ ({ hits: [] }));
   const { roots, barred, note } = api.session;
-  useEffect(() => {
-    let ended = false;
+  /** @param {AbortSignal} signal */
+  async function read(signal) {
     let inValues = values;
     /** @type {Brief[]} */
     const found = [];
-    /** @param {boolean} done @param {Failure} [error] */
-    const show = (done, error) => ended || setResult(
-      { hits: found.slice(0, most), values: inValues, more: found.length > most, done, error });
+    /** @param {boolean} done */
+    const show = (done) => signal.aborted || setResult(
+      { hits: found.slice(0, most), values: inValues, more: found.length > most, done });
     async function scan() {
       if (!roots.length || (barred && roots[0].key === api.names.top)) throw new ApiError(401, { message: note });
       for (const root of roots) {
         try {
           for await (const nodes of hitsIn(api, root, text, { most: most + 1, values: inValues, hidden })) {
             found.push(...nodes);
-            if (ended || found.length > most) return;
+            if (signal.aborted || found.length > most) return;
             show(false);
           }
         } catch (error) {
-          if (![codes.notFound, codes.notADirectory].includes(error.code)) throw error;
+          if (!isAbsent(error)) throw error;
         }
       }
     }
-    async function run() {
-      await scan();
-      if (ended || found.length || inValues) return;
+    show(false);
+    await scan();
+    if (!signal.aborted && !found.length && !inValues) {
       inValues = true;
       await scan();
     }
-    show(false);
-    run().then(() => show(true), (error) => show(true, error));
-    return () => { ended = true; };
-  }, [text, values, hidden, roots]);
-  return result;
+    show(true);
+  }
+  const { error } = useCurrent({ read, retry: 10000 }, [text, values, hidden, JSON.stringify(roots)]);
+  return { ...result, done: result.done || !!error, error };
 }
 
 /** @param {Asked} asked */
@@ -74,7 +74,7 @@ export function Search(asked) {
   const key = names.fromText(text);
   return html`
     <section aria-label="Found">
-      <h2>${values ? 'Values' : 'Keys'} with “${text}”</h2>
+      <h1>${values ? 'Values' : 'Keys'} with “${text}”</h1>
       <${Matches} key=${names.searchLink(text, values)} ...${asked} counted />
       ${!values && names.isPath(text) && html`
         <p class="dim">To create this key or see its history, <a href=${names.link(key)}>open it</a>.</p>`}

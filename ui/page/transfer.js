@@ -3,6 +3,7 @@ import { html, useLayoutEffect, useRef, useState } from 'preact';
 import { checkAnswer } from './answers.js';
 import { Dialog } from './dialogs.js';
 import { visible } from './escapes.js';
+import { isAbort } from './outcome.js';
 import { keyCount } from './text.js';
 
 /** @param {string} text */
@@ -56,38 +57,33 @@ const wereWritten = (count, unknown = false) => (
 export function Transfer({ api, kind, name, close, report }) {
   const [plan, setPlan] = useState(/** @type {Plan | null} */ (null));
   const [progress, setProgress] = useState(0);
-  const closed = useRef(false);
-  useLayoutEffect(() => () => { closed.current = true; }, []);
 
-  /** @param {Plan} plan */
-  async function write({ changes }) {
+  /** @param {Plan} plan @param {AbortSignal} signal */
+  async function write({ changes }, signal) {
     let count = 0;
     try {
-      for await (const { written = 0, stale } of (await api.loadBulk()).writeAll(changes)) {
+      for await (const { written = 0, stale } of (await api.loadBulk()).writeAll(changes, signal)) {
         if (stale) throw new Error(`${api.names.title(stale)} is not as the preview found it`);
         count += written;
-        if (closed.current) return report(`Cancelled. ${wereWritten(count)}`);
         setProgress(count);
       }
     } catch (error) {
+      if (isAbort(error)) return report(`Cancelled. ${wereWritten(count)}`);
       setPlan(null); // another attempt needs another preview
       setProgress(0);
-      const outcome = `Stopped: ${error.message}. ${wereWritten(count, error.unknown)}`;
-      if (closed.current) return report(outcome);
-      throw new Error(outcome);
+      throw new Error(`Stopped: ${error.message}. ${wereWritten(count, error.unknown)}`);
     }
     report(wereWritten(count));
-    close();
   }
 
   const title = api.names.title(name) || 'all keys';
   const count = plan?.changes.length;
   const action = !plan ? 'Show what would change' : count ? `Write ${keyCount(count)}` : 'Close';
-  /** @param {{to: string, file?: File}} fields */
-  const submit = async (fields) => (plan ? write(plan) : setPlan(await planOf(api, name, fields)));
+  /** @param {{to: string, file?: File}} fields @param {AbortSignal} signal */
+  const submit = (fields, signal) => (plan ? write(plan, signal) : planOf(api, name, fields));
   return html`
     <${Dialog} title=${`${kind === 'copy' ? 'Copy' : 'Import into'} ${title}`} action=${action}
-      close=${close} submit=${submit}>
+      close=${close} submit=${submit} done=${plan ? close : setPlan} writes=${!!plan}>
       <div hidden=${!!plan}><${kind === 'copy' ? Target : Source} title=${title} /></div>
       ${plan && html`<${Preview} names=${api.names} ...${plan} />`}
       ${progress > 0 && html`<progress value=${progress} max=${count}></progress>`}

@@ -1,10 +1,11 @@
 // The tree as far as it has been opened. Directories come in parts, and follow the events.
-import { codes, indexOf, list, removed, rootOf } from './api.js';
+import { indexOf, isAbsent, list, removed, rootOf } from './api.js';
 import * as names from './names.js';
 
 const { base, endsWith, parent } = names;
 
 const partSize = 1000;
+const [kept, maxKept] = [1000, 100000]; // recent events: always, and while a directory is being read
 
 // drawDelay is how many ms events are collected for one render. A render for each could not keep
 // up with a busy server.
@@ -19,12 +20,14 @@ export class Tree {
   /** @type {Names} */ names = names;
   /** @type {Map<string, Dir>} */ dirs = new Map();
   /** @type {Map<string, Promise<void>>} */ loading = new Map();
-  /** @type {Set<string>} */ unsaved = new Set();
+  /** @type {Change[]} */ recent = []; // events that may have overtaken a read
   /** @type {Set<string>} */ missing = new Set(); // roots
   /** @type {Row[] | null} */ listed = null;
   /** @type {number | null} */ timer = null;
   /** @type {boolean | undefined} */ hidden = false;
   index = 0; // of the store: what is shown is at least that new
+  since = 0; // recent has all events after this index; 0 until the watch begins
+  stale = false; // events were missed
   begun = false;
   fresh = false; // it was read since the last watch began; only v3 needs to know
   empty = 'There are no keys.';
@@ -50,14 +53,6 @@ export class Tree {
       this.timer = null;
       this.changed();
     }, drawDelay);
-  }
-
-  // mark remembers whether a key has text that is not saved.
-  /** @param {string} key @param {boolean} unsaved */
-  mark(key, unsaved) {
-    if (unsaved === this.unsaved.has(key)) return;
-    this.unsaved[unsaved ? 'add' : 'delete'](key);
-    this.changed();
   }
 
   // ask requests all directories on the way to a key at once, and returns the tree. begin waits
@@ -93,7 +88,7 @@ export class Tree {
       else await this.load(root.key);
       this.missing.delete(root.key);
     } catch (error) {
-      if (![codes.notFound, codes.notADirectory].includes(error.code)) throw error;
+      if (!isAbsent(error)) throw error;
       this.readAt(error.body.index);
       this.markMissing(root);
     }
@@ -121,10 +116,20 @@ export class Tree {
     return nodes.length || dir === top ? nodes : undefined;
   }
 
+  /** @param {string} key */
+  covers(key) {
+    return !!(rootOf(this, key) || this.rootsBelow(key));
+  }
+
   // readAt notes the index of a read. The watch begins after the oldest.
   /** @param {number} index */
   readAt(index) {
-    this.index = Math.min(this.index || index, index);
+    if (!this.since) this.index = Math.min(this.index || index, index);
+  }
+
+  // forgetEvents lets the next watch begin after a reload.
+  forgetEvents() {
+    Object.assign(this, { stale: true, index: 0, since: 0, recent: [] });
   }
 
   // load reads a directory, or more of it, and nothing of a key that is none. Whoever asks for one that is being read waits for that.
@@ -138,15 +143,24 @@ export class Tree {
   /** @param {string} key @param {boolean} more */
   async read(key, more) {
     const old = more ? this.dirs.get(key) : undefined;
-    const part = await list(key, { after: old?.next, limit: partSize, hidden: this.hidden });
+    let part = await this.list(key, old?.next);
+    if (part.index < this.since) part = await this.list(key, old?.next);
     this.readAt(part.index);
     if (!part.dir) {
       this.dirs.delete(key);
       return;
     }
     const nodes = old ? old.nodes.concat(part.nodes) : part.nodes;
-    this.dirs.set(key, { nodes, next: part.next, open: true });
+    this.dirs.set(key, { nodes, next: part.next, open: this.dirs.get(key)?.open ?? true, index: (old ?? part).index });
+    for (const event of this.recent) if (event.node.modifiedIndex > part.index) this.replay(event, key, old?.next);
     this.changed();
+  }
+
+  /** @type {(key: string, after?: string) => ReturnType<typeof list>} */
+  async list(key, after) {
+    const part = await list(key, { after, limit: partSize, hidden: this.hidden });
+    for (const node of part.nodes) node.revision = part.index;
+    return part;
   }
 
   /** @param {string} key */
@@ -176,13 +190,12 @@ export class Tree {
   // reload reads every loaded directory again, after changes were missed.
   async reload() {
     const keys = [...this.dirs].filter(([key, dir]) => !dir.fixed && !this.find(key)?.root).map(([key]) => key);
-    this.index = 0;
     if (!this.whole) await this.readRoots();
     for (const key of keys) {
       try {
         await this.load(key);
       } catch (error) {
-        if (error.code !== codes.notFound) throw error;
+        if (!isAbsent(error)) throw error;
         this.dirs.delete(key);
       }
     }
@@ -217,12 +230,33 @@ export class Tree {
   apply(event) {
     this.index = Math.max(this.index, event.index || event.node?.modifiedIndex || 0);
     if (!event.node || event.action === 'bookmark') return;
-    const { key, dir, modifiedIndex, expiration } = event.node;
-    if (isHidden(key) && !this.hidden) return;
-    if (removed(event)) this.drop(key);
-    else this.put({ key, dir, modifiedIndex, expiration }, !event.prevNode);
-    if (!this.whole) this.applyToRoots(event);
+    const { key, dir, modifiedIndex, createdIndex } = event.node;
+    const node = { key, dir, modifiedIndex, createdIndex }; // a value would take too much memory
+    this.recent.push({ action: event.action, node, prevNode: event.prevNode && node });
+    if (this.recent.length > (this.loading.size ? maxKept : 2 * kept)) {
+      this.recent = this.recent.slice(-kept);
+      this.since = this.recent[0].node.modifiedIndex;
+    }
+    this.change(event);
     this.changedSoon();
+  }
+
+  // replay applies an event to a part that it has overtaken. In v2, an entry ignores an event that it has seen.
+  /** @type {(event: Change, dir: string, from?: string) => void} */
+  replay(event) {
+    this.change(event);
+  }
+
+  /** @param {Change} event */
+  change(event) {
+    const { key } = event.node;
+    if (isHidden(key) && !this.hidden) return;
+    if (removed(event)) for (const dir of this.dirs.keys()) if (endsWith(dir, key)) this.dirs.delete(dir);
+    for (let name = key; name !== '/'; name = parent(name)) {
+      const dir = this.dirs.get(parent(name));
+      if (dir && !dir.fixed) changeEntry(dir, name, event);
+    }
+    if (!this.whole) this.applyToRoots(event);
   }
 
   /** @param {Change} event */
@@ -239,48 +273,6 @@ export class Tree {
     this.listRoots();
   }
 
-  /** @param {string} key */
-  drop(key) {
-    const above = this.dirs.get(parent(key));
-    if (above && !above.fixed) above.nodes = above.nodes.filter((n) => n.key !== key);
-    if (!above) this.count(key, -1);
-    for (const dir of this.dirs.keys()) if (dir === key || dir.startsWith(key + '/')) this.dirs.delete(dir);
-  }
-
-  /** @param {Entry} node @param {boolean} isNew */
-  put(node, isNew) {
-    const dir = parent(node.key);
-    const above = this.dirs.get(dir);
-    if (!above) {
-      if (isNew) this.count(node.key, 1);
-      // Directories come to be with what is in them, without an event of their own.
-      if (dir !== '/' && !this.find(dir)) this.put({ key: dir, dir: true }, true);
-      return;
-    }
-    if (above.fixed) return;
-    const at = above.nodes.findIndex((n) => n.key >= node.key);
-    if (at >= 0 && above.nodes[at].key === node.key) above.nodes[at] = { ...above.nodes[at], ...node };
-    else if (at >= 0) above.nodes.splice(at, 0, node);
-    else if (!above.next) above.nodes.push(node);
-  }
-
-  // count keeps the number beside a closed directory right, or takes it away where it cannot be known.
-  /** @param {string} key @param {number} by */
-  count(key, by) {
-    const dir = this.find(parent(key));
-    if (dir) {
-      if (dir.count !== undefined) dir.count += by;
-      return;
-    }
-    for (let up = parent(key); up !== '/'; up = parent(up)) {
-      const shown = this.find(up);
-      if (shown) {
-        shown.count = undefined;
-        return;
-      }
-    }
-  }
-
   // above returns the directory that lists a key in this tree.
   /** @param {string} key */
   above(key) {
@@ -293,4 +285,25 @@ export class Tree {
   find(key) {
     return this.dirs.get(this.above(key))?.nodes.find((n) => n.key === key);
   }
+}
+
+// changeEntry applies an event to the entry of its key, or of a directory above the key. Directories
+// come to be with what is in them, without an event of their own.
+/** @param {Dir} dir @param {string} name @param {Change} event */
+function changeEntry({ nodes, next, index = 0 }, name, event) {
+  const { key, dir, modifiedIndex: revision } = event.node;
+  const old = nodes.find((node) => node.key === name);
+  if (revision <= (old?.revision ?? index)) return;
+  const added = removed(event) ? -1 : Number(!event.prevNode);
+  if (!old) {
+    const at = nodes.findIndex((node) => node.key > name);
+    const entry = { key: name, dir: dir || name !== key, count: Number(name !== key), revision };
+    if (added > 0 && (at >= 0 || !next)) nodes.splice(at < 0 ? nodes.length : at, 0, entry);
+    return;
+  }
+  old.revision = revision;
+  if (name === key && added < 0) nodes.splice(nodes.indexOf(old), 1);
+  else if (name === key) Object.assign(old, { dir, count: old.dir ? old.count : 0 });
+  else if (name === parent(key) && old.count !== undefined) old.count += added;
+  else if (added > 0) old.count = undefined; // the directory in between may be new
 }

@@ -9,8 +9,8 @@ const beyond = 10; // rows that are drawn above and below what can be seen
 const idOf = (row) => (row.node ? row.node.key : 'more:' + row.more);
 
 // TreeView draws the rows that can be seen. Arrow keys move as in every tree, letters jump to a name.
-/** @param {{tree: Tree, shares: string[], selected?: string, select(key: string): void, open(key: string, more?: boolean): void}} props */
-export function TreeView({ tree, shares, selected, select, open }) {
+/** @param {{tree: Tree, shares: string[], unsaved: string[], selected?: string, select(key: string): void, open(key: string, more?: boolean): void}} props */
+export function TreeView({ tree, shares, unsaved, selected, select, open }) {
   /** @type {Ref<HTMLElement>} */
   const box = useRef();
   const [top, setTop] = useState(0);
@@ -94,7 +94,7 @@ export function TreeView({ tree, shares, selected, select, open }) {
       aria-activedescendant=${rows[at] && at >= first && at < last ? 'row' + at : undefined}>
       <div role="presentation" style=${{ height: rows.length * rowHeight + 'px' }}>
         ${rows.slice(first, last).map((row, n) => html`
-          <${Row} key=${idOf(row)} names=${names} row=${row} i=${first + n} active=${first + n === at} unsaved=${tree.unsaved.has(idOf(row))}
+          <${Row} key=${idOf(row)} names=${names} row=${row} i=${first + n} active=${first + n === at} unsaved=${unsaved.includes(idOf(row))}
             shared=${shares.includes(idOf(row))} selected=${row.node?.key === selected} act=${() => { setActive(idOf(row)); act(row); }} />`)}
       </div>
       ${tree.begun && tree.whole && rows.length === 0 && html`<p class="empty">${tree.empty}</p>`}

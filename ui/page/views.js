@@ -3,6 +3,7 @@ export { Look } from './cluster.js';
 export { ClusterView } from './clusterview.js';
 export { Detail } from './detail.js';
 export { NewKey, SignIn } from './dialogs.js';
+export { ListUnsaved } from './editing.js';
 export { Header } from './header.js';
 export { Later } from './later.js';
 export { Follow } from './live.js';

@@ -40,7 +40,7 @@ async function arrive({ page, url, api, go }, key = '') {
 /** @param {User} user @param {string} name */
 async function become(user, name) {
   await view(user, 'Keys');
-  await user.page.locator('.detail > h2', { hasText: /^(All|Your) keys$/ }).waitFor();
+  await user.page.locator('.detail > h1', { hasText: /^(All|Your) keys$/ }).waitFor();
   await user.page.locator('header button').click();
   await user.signIn(name, 'p');
 }
@@ -169,7 +169,8 @@ async function seesRoles(user) {
   await become(user, 'two');
   await view(user, 'Access');
   const anybody = ['no sign-in', 'nothing', 'nothing', 'anybody without a password'];
-  const two = ['two', '/app/* all keys below /app, not /app itself', 'nothing', 'two'];
+  const words = api === 'v2' ? '/app/ and all keys below it' : 'all keys below /app, not /app itself';
+  const two = ['two', '/app/* ' + words, 'nothing', 'two'];
   assert.deepEqual(await rolesShown(user), [anybody, two]);
 
   await click('two');
@@ -251,7 +252,7 @@ async function guest(user) {
   await showsValue(user, '/app/x');
   await view(user, 'Access');
   assert.deepEqual((await rolesShown(user))[0],
-    ['guest', '/other/* all keys below /other, not /other itself', 'nothing', 'anybody without a password']);
+    ['guest', '/other/* /other/ and all keys below it', 'nothing', 'anybody without a password']);
   assert.deepEqual(refused, []);
 
   // The server has the last word about a visitor who does not sign in.

@@ -20,7 +20,7 @@ journey({}, async (page, url) => {
   assert.equal(await dialog.getByRole('link').count(), 50);
   await scene(page, 'lease');
   for (const key of ['Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
-  await page.locator('.detail > h2', { hasText: '/0/001' }).waitFor();
+  await page.locator('.detail > h1', { hasText: '/0/001' }).waitFor();
   assert.equal(asked, 1);
 
   await click('root');

@@ -18,6 +18,7 @@ journey({}, async (page, url, name, silent) => {
 
   await click('bob');
   await signIn('root', 'r');
+  await page.getByText('Busiest clients', { exact: true }).click();
   const clients = page.getByRole('table', { name: 'Busiest clients' });
   const headers = { Authorization: 'Basic ' + Buffer.from(name + ':e').toString('base64') };
   await until(clients.locator('tbody tr').first().filter({ hasText: `127.0.0.1${shown}v2` }),

@@ -1,6 +1,6 @@
 // Finds out who the user is, and where their tree begins. Rights only spare the page requests that
 // would be refused and recorded. The server still decides about each request.
-import { everything, guards, holder, openSession, permits, rootOf } from '../api.js';
+import { everything, guards, holder, isAbsent, keyURL, openSession, permits, request, rootOf } from '../api.js';
 import { inWords } from './words.js';
 
 const maxRoots = 100; // each takes a request
@@ -47,10 +47,8 @@ export async function rootsWith(api, roots, key) {
 // isReadableNow reads the roles again, because the user may have gained a right since the sign-in.
 /** @param {Api} api @param {string} key */
 export async function isReadableNow(api, key) {
-  const { session, session: { login } } = api;
-  const { grants } = await sessionOf(api, login);
-  if (session.login === login) session.grants = grants;
-  return permits(session.grants, key);
+  api.session.grants = (await sessionOf(api)).grants;
+  return permits(api.session.grants, key);
 }
 
 // omissions says what the user may read besides the tree.
@@ -69,19 +67,36 @@ function omissions(api, access, grants, roots) {
 
 // typedSession is for a member that is too old to tell the roles. The user types the directories.
 /** @type {(api: Api, login: Login) => Session} */
-function typedSession({ names }, { name, paths = '' }) {
-  const keys = new Set(paths.match(/[^\s,*]+/g)?.map(names.fromText) ?? [names.top]);
+function typedSession({ names }, login) {
+  const keys = new Set(login.paths?.match(/[^\s,*]+/g)?.map(names.fromText) ?? [names.top]);
   return {
-    ...openSession(names.top), known: true, login: { name, paths }, user: name, typed: true,
+    ...openSession(names.top), known: true, login, user: login.name, typed: true,
     roots: [...keys].map((key) => ({ key, kind: 'dir' })),
   };
 }
 
-// sessionOf asks the server, with the credentials that the API has now.
-/** @type {(api: Api, login: Login) => Promise<Session>} */
-export async function sessionOf(api, login) {
+// checkedSession tries a password, and changes nothing. needsPaths is told whether the user has to
+// type the directories.
+/** @param {Api} api @param {Fields} fields @param {(typed: boolean) => void} needsPaths */
+export async function checkedSession(api, { user, password, paths }, needsPaths) {
+  const next = await api.loginOf(user, password).then((login) => sessionOf(api, { ...login, paths })).catch((error) => {
+    throw error.denied ? new Error('Wrong name or password.') : error;
+  });
+  needsPaths(next.typed);
+  for (const { key } of next.typed ? next.roots : []) {
+    await request(keyURL(api.names.inside(key), { values: false, limit: 1 }), {}, next.login.basic).catch((error) => {
+      if (error.denied) throw new Error('Wrong name or password, or you have to name other directories.');
+      if (!isAbsent(error)) throw error;
+    });
+  }
+  return next;
+}
+
+// sessionOf asks the server for the rights of a login.
+/** @type {(api: Api, login?: Login) => Promise<Session>} */
+export async function sessionOf(api, login = api.session.login) {
   const access = await api.loadAccess();
-  const caller = await access.caller(login.name).catch((error) => {
+  const caller = await access.caller(login).catch((error) => {
     if (error.status !== 404 || api.version !== 'v2') throw error;
   });
   if (!caller) return typedSession(api, login);

@@ -1,5 +1,5 @@
 // The users and roles of the v2 API. v3.js has functions of the same names.
-import { permits, request } from '../api.js';
+import { permits, request, session } from '../api.js';
 import { fromText, inside, top } from '../names.js';
 
 /** @typedef {{role: string, permissions: {kv: Record<'read' | 'write', string[] | null>}}} StoredRole */
@@ -17,10 +17,10 @@ function grantOf(pattern) {
 const roleOf = ({ role: name, permissions: { kv: { read, write } } }) => (
   { name, guest: name === 'guest', read: (read ?? []).map(grantOf), write: (write ?? []).map(grantOf) });
 
-// caller asks who the server takes the page for.
+// caller asks who the server takes a login for.
 /** @type {Access['caller']} */
-export async function caller() {
-  const { enabled, user, roles } = await get('self');
+export async function caller(login) {
+  const { enabled, user, roles } = await get('self', login.basic);
   return { enabled, user, roles: roles.map(roleOf) };
 }
 
@@ -47,7 +47,7 @@ export async function users() {
 // mayWrite reads the roles again, because they may have changed since the sign-in.
 /** @type {Required<Access>['mayWrite']} */
 export async function mayWrite(key) {
-  const { enabled, roles } = await caller();
+  const { enabled, roles } = await caller(session.login);
   return !enabled || roles.some((role) => permits(role.write, key));
 }
 

@@ -14,20 +14,20 @@ function grantOf(permission) {
   return end === endOf(key) ? { key, prefix: true } : { key, end };
 }
 
-/** @type {(name: string) => Promise<Role>} */
-async function readRole(name) {
+/** @type {(name: string, token?: string) => Promise<Role>} */
+async function readRole(name, token) {
   if (name === 'root') return { name, read: [everything], write: [everything] }; // it need not exist
   /** @type {{perm?: Permission[]}} */
-  const { perm = [] } = await ask('auth/role/get', { role: name });
+  const { perm = [] } = await ask('auth/role/get', { role: name }, { token });
   /** @param {string} other */
   const without = (other) => perm.filter(({ permType = 'READ' }) => permType !== other).map(grantOf);
   return { name, read: without('WRITE'), write: without('READ') };
 }
 
 // readUser finds no roles for a user who has been deleted, and whose certificate may still be valid.
-/** @type {(name: string) => Promise<User>} */
-async function readUser(name) {
-  const { roles = [] } = await ask('auth/user/get', { name }).catch((error) => {
+/** @type {(name: string, token?: string) => Promise<User>} */
+async function readUser(name, token) {
+  const { roles = [] } = await ask('auth/user/get', { name }, { token }).catch((error) => {
     if (!/user name not found/.test(error.message)) throw error;
     return {};
   });
@@ -38,17 +38,17 @@ async function readUser(name) {
 async function readEach(names, read, signal) {
   const all = [];
   for (let at = 0; at < names.length && !signal?.aborted; at += atOnce) {
-    all.push(...await Promise.all(names.slice(at, at + atOnce).map(read)));
+    all.push(...await Promise.all(names.slice(at, at + atOnce).map((name) => read(name))));
   }
   return all;
 }
 
 /** @type {Access['caller']} */
-export async function caller(name) {
-  const { enabled = false } = await ask('auth/status', {});
+export async function caller({ name, token }) {
+  const { enabled = false } = await ask('auth/status', {}, { token });
   const user = name || (guards.includes('ca') ? await holder() : '');
   if (!enabled || !user) return { enabled, user: '', roles: [] };
-  return { enabled, user, roles: await readEach((await readUser(user)).roles, readRole) };
+  return { enabled, user, roles: await readEach((await readUser(user, token)).roles, (role) => readRole(role, token)) };
 }
 
 export const guest = async () => undefined;

@@ -1,30 +1,18 @@
 // The view Access: the roles and users of one API. It changes nothing, and does not poll.
-import { html, useEffect, useState } from 'preact';
+import { html, useState } from 'preact';
 import { everything, guards } from '../api.js';
 import { visible } from '../escapes.js';
+import { useCurrent } from '../live.js';
 import { inWords, patternOf } from './words.js';
 
 const pageSize = 50; // roles
 const maxListed = 20; // patterns or users in a cell, before the rest is folded
 
-// useAnswer calls ask whenever one of the inputs has changed. It keeps the last answer meanwhile.
-/** @template T @param {(signal: AbortSignal) => Promise<T>} ask @param {unknown[]} inputs */
-function useAnswer(ask, inputs) {
-  const [result, setResult] = useState(/** @type {{answer?: T, error?: Failure}} */ ({}));
-  useEffect(() => {
-    const abort = new AbortController();
-    ask(abort.signal).then((answer) => ({ answer }), (error) => ({ error }))
-      .then((outcome) => abort.signal.aborted || setResult(outcome));
-    return () => abort.abort();
-  }, inputs);
-  return result;
-}
-
 // survey finds the roles that the user may see, and what anybody may do.
 /** @param {Api} api */
 async function survey({ loadAccess, session }) {
   const access = await loadAccess();
-  const { enabled, user, roles: own } = await access.caller(session.login.name);
+  const { enabled, user, roles: own } = await access.caller(session.login);
   const all = enabled ? own.some((role) => role.name === 'root') : session.manages;
   const self = user ? [{ name: user, roles: own.map((role) => role.name) }] : [];
   return {
@@ -37,12 +25,12 @@ async function survey({ loadAccess, session }) {
 
 /** @param {{api: Api, both: boolean}} props both: the other API is served too */
 export function AccessView({ api, both }) {
-  const { answer, error } = useAnswer(() => survey(api), []);
+  const { answer, error } = useCurrent({ read: () => survey(api) }, []);
   const isV2 = api.version === 'v2';
   const other = isV2 ? 'v3' : 'v2';
   return html`
     <section class="access" aria-label="Access">
-      <div class="title"><h2>Access to ${api.version} keys</h2>
+      <div class="title"><h1>Access to ${api.version} keys</h1>
         ${both && html`<a href=${isV2 ? '#v3-access' : '#access'}>Access to ${other} keys</a>`}</div>
       ${answer?.enabled === false && html`
         <p class="note">Authentication is off for ${api.version} keys, so roles have no effect.</p>`}
@@ -69,8 +57,8 @@ const Pending = ({ error }) => (error
 function Roles({ api, anybody, roles, users }) {
   const [from, setFrom] = useState(0);
   const to = Math.min(from + pageSize, roles.length);
-  const page = useAnswer(() => Promise.all(roles.slice(from, to).map((read) => read())), [from]);
-  const { answer: people, error } = useAnswer(users, []);
+  const page = useCurrent({ read: () => Promise.all(roles.slice(from, to).map((read) => read())) }, [from]);
+  const { answer: people, error } = useCurrent({ read: users }, []);
   /** @param {(user: User) => boolean} wanted */
   const named = (wanted) => people?.filter(wanted).map(({ name }) => html`<li><bdi>${visible(name)}</bdi></li>`);
   /** @param {Role} [role] */
@@ -91,7 +79,7 @@ function Roles({ api, anybody, roles, users }) {
         ${!!roleless?.length && html`<${Row} api=${api} unnamed="no role" users=${roleless} />`}
       </tbody>
     </table>
-    ${!(page.answer && people) && html`<${Pending} error=${page.error ?? error} />`}`;
+    ${(page.error || !page.answer || !people) && html`<${Pending} error=${page.error ?? error} />`}`;
 }
 
 /** @param {{api: Api, role?: Role, unnamed?: string, users?: object[]}} props */

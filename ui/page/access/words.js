@@ -17,5 +17,6 @@ export function inWords({ names, version }, { key, prefix, end }) {
   if (version === 'v2' && !key.startsWith('/')) return 'no key, because paths begin with /';
   if (!prefix) return version === 'v2' ? `the key or directory ${name}` : `only the key ${name}`;
   const dir = name.slice(0, -1);
-  return dir && key.endsWith('/') ? `all keys below ${dir}, not ${dir} itself` : `all keys that begin with ${name}`;
+  if (!dir || !key.endsWith('/')) return `all keys that begin with ${name}`;
+  return version === 'v2' ? `${name} and all keys below it` : `all keys below ${dir}, not ${dir} itself`;
 }

@@ -1,5 +1,5 @@
 // The history of a key or a directory, and the way from there to an undo.
-import { html, useEffect, useLayoutEffect, useState } from 'preact';
+import { html, useLayoutEffect, useState } from 'preact';
 import { editingOf, toEditor } from '../editing.js';
 import { visible } from '../escapes.js';
 import { listen } from '../live.js';
@@ -25,7 +25,7 @@ function useHistory({ api, name, kind, saves }) {
   const [asked, setAsked] = useState({ last: few });
   const [found, setFound] = useState(/** @type {Answer & {name: string} | null} */ (null));
   const [latest, setLatest] = useState(0); // the index of the last event
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (!kind) return undefined;
     const abort = new AbortController();
     const { signal } = abort;

@@ -7,9 +7,9 @@ import { useTop } from './top.js';
 const pause = 3000; // ms between an answer and the next question
 const maxShown = 20;
 
-/** @param {{api: Api, user: string}} props */
-export function Clients({ api, user }) {
-  const top = useTop(api, user, pause);
+/** @param {{api: Api}} props */
+export function Clients({ api }) {
+  const top = useTop(api, pause);
   if (!top) return html`<p role="status">Asking the members…</p>`;
   if (top.error) return html`<${Refusal} error=${top.error} what="the busiest clients" />`;
   const clients = top.clients ?? [];

@@ -9,11 +9,11 @@ const periods = [['1h', 'last hour'], ['24h', 'last 24 hours'], ['168h', 'last 7
 const onlyRoot = 'Only root may see the warnings. Sign in as root.';
 
 // Recent does not ask for a visitor who would be refused, because each refusal is recorded.
-/** @param {{api: Api, user: string, passwords?: boolean}} props */
-export function Recent({ api, user, passwords }) {
+/** @param {{api: Api, passwords?: boolean}} props */
+export function Recent({ api, passwords }) {
   const [period, setPeriod] = useState(periods[0][0]);
   const holder = useHolder();
-  const mayAsk = !passwords || !!user || !!holder;
+  const mayAsk = !passwords || !!api.session.user || !!holder;
   /** @param {Targeted<HTMLSelectElement>} event */
   const choose = (event) => setPeriod(event.target.value);
   return html`
@@ -21,16 +21,16 @@ export function Recent({ api, user, passwords }) {
       <div class="title"><h2>Recent warnings and events</h2>
         ${mayAsk && html`<select aria-label="Period" value=${period} onChange=${choose}>
           ${periods.map(([value, name]) => html`<option value=${value}>${name}</option>`)}</select>`}</div>
-      ${mayAsk ? html`<${Timeline} key=${user} api=${api} user=${user} period=${period} />` : remark(onlyRoot)}
+      ${mayAsk ? html`<${Timeline} key=${period} api=${api} period=${period} />` : remark(onlyRoot)}
     </div>`;
 }
 
 /** @param {string} text */
 const remark = (text) => html`<p class="dim">${visible(text)}</p>`;
 
-/** @param {{api: Api, user: string, period: string}} props */
-function Timeline({ api, user, period }) {
-  const top = useTop(api, user, pause, '?recent=' + period);
+/** @param {{api: Api, period: string}} props */
+function Timeline({ api, period }) {
+  const top = useTop(api, pause, '?recent=' + period);
   const [whole, setWhole] = useState(false);
   if (!top) return remark('Loading…');
   if (top.error?.denied) return remark(onlyRoot);

@@ -1,8 +1,9 @@
 // The dialogs of an undo, for both APIs.
-import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
+import { html, useLayoutEffect, useState } from 'preact';
 import { now } from '../api.js';
 import { Dialog } from '../dialogs.js';
 import { visible } from '../escapes.js';
+import { isAbort } from '../outcome.js';
 import { TooLarge } from './limits.js';
 import { moment } from './past.js';
 import { planOf } from './plan.js';
@@ -19,7 +20,7 @@ import { commandFor, scopeOf, titleOf } from './scopes.js';
 /** @param {Api} api @param {Scope} scope @param {number} before */
 function usePlan(api, scope, before) {
   const [found, setFound] = useState(/** @type {{scope?: Scope, plan?: Planned, error?: Failure}} */ ({}));
-  useEffect(() => {
+  useLayoutEffect(() => {
     const abort = new AbortController();
     api.loadUndo()
       .then((undo) => undo.read(scope, before - 1, abort.signal))
@@ -41,39 +42,38 @@ export function Undo({ api, scopes, before, when, close, report }) {
   const [scope, setScope] = useState(scopes[0]);
   const { plan, error } = usePlan(api, scope, before);
   const [progress, setProgress] = useState(-1); // steps behind it, once it has begun
-  const closed = useRef(false);
-  useLayoutEffect(() => () => { closed.current = true; }, []);
   const count = plan?.steps.length ?? 0;
 
-  async function write() {
-    if (!plan || !count) return;
+  /** @param {Fields} _ @param {AbortSignal} signal */
+  async function write(_, signal) {
+    if (!plan) return;
     let made = 0;
-    let stopped = '';
-    let unknown = false;
+    /** @type {Failure | undefined} */
+    let failure;
     /** @type {string[]} */
     const stale = [];
     setProgress(0);
     try {
-      for await (const results of (await api.loadUndo()).apply(plan.steps, () => closed.current)) {
+      for await (const results of (await api.loadUndo()).apply(plan.steps, signal)) {
         made += results.filter(({ done }) => done).length;
         stale.push(...results.filter(({ done }) => !done).map(({ step }) => step.key));
         setProgress(made + stale.length);
       }
-      if (made + stale.length < count) stopped = 'Stopped. ';
-    } catch (failure) {
-      stopped = `Stopped: ${visible(failure.message)}. `;
-      unknown = !!failure.unknown;
+    } catch (error) {
+      failure = error;
     }
+    const unknown = !!failure?.unknown;
+    const stopped = failure ? `Stopped${isAbort(failure) ? '' : ': ' + visible(failure.message)}. ` : '';
     const back = made || unknown ? { scopes: [scope], before: plan.index + 1, when: 'before the undo' } : null;
     report({ text: stopped + outcomeOf(made, count, stale, unknown), complete: made === count, back });
-    if (!closed.current) close();
+    if (failure && signal.aborted) throw failure; // the view that shows the report may be gone
   }
 
   const writing = progress >= 0;
   // The focus begins on the sentence, so that a second Enter confirms nothing unseen.
   return html`
-    <${Dialog} title="Undo" action=${count ? `Make ${changeCount(count)}` : ''} close=${close} submit=${write}
-      cancel=${writing ? 'Stop' : count || !plan && !error ? 'Cancel' : 'Close'}>
+    <${Dialog} title="Undo" action=${count ? `Make ${changeCount(count)}` : ''} close=${close} submit=${write} done=${close}
+      writes cancel=${writing ? 'Stop' : count || !plan && !error ? 'Cancel' : 'Close'}>
       <p tabindex="-1" autofocus>Put <strong><bdi>${titleOf(scope)}</bdi></strong> back as it was ${when}.
         ${' '}That also undoes all later changes there.</p>
       ${scopes.length > 1 && html`<${Choice} scopes=${scopes} chosen=${scope} choose=${setScope} disabled=${writing} />`}
@@ -122,10 +122,10 @@ export function AskTime({ api, scope, close, chosen }) {
     const { index, revision } = await moment(api.request, 'time=' + date.toISOString());
     const before = (api.version === 'v2' ? index : revision) + 1;
     if (before === 1 && api.version === 'v3') throw new Error('There were no v3 keys yet at that time.');
-    chosen({ scopes: [scope], before, when: `on ${date.toLocaleString()}` });
+    return { scopes: [scope], before, when: `on ${date.toLocaleString()}` };
   }
   return html`
-    <${Dialog} title="Go back to a time" action="Show what would change" close=${close} submit=${find}>
+    <${Dialog} title="Go back to a time" action="Show what would change" close=${close} submit=${find} done=${chosen}>
       <label>Time, in your time zone
         <input name="time" type="datetime-local" step="1" defaultValue=${first} required autofocus /></label>
     <//>`;

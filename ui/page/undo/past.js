@@ -1,5 +1,5 @@
 // What the page asks of /v2/past, for the undo of both APIs. Keys are bytes (see ../escapes.js).
-import { codes, withHidden } from '../api.js';
+import { codes, isAbsent, withHidden } from '../api.js';
 import { forURL, toBytes } from '../escapes.js';
 import { flatten } from '../items.js';
 import { checkSize } from './limits.js';
@@ -65,7 +65,7 @@ export const shares = (state, key) => state.shares.some((dir) => key.startsWith(
 /** @type {(request: Api['request'], key: string, query: string, signal?: AbortSignal) => Promise<{node?: KeyNode, past: Facts}>} */
 export function nodeAt(request, key, query, signal) {
   return request(`/v2/past/keys${forURL(key)}?encoding=base64&${query}`, { signal }).then(boundedJSON, (error) => {
-    if ([codes.notFound, codes.notADirectory].includes(error.code)) return error.body;
+    if (isAbsent(error)) return error.body;
     throw explained(error);
   });
 }

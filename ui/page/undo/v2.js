@@ -32,33 +32,34 @@ function formOf(node) {
   return node.dir ? 'dir=true' : 'value=' + forURL(toBytes(node.value ?? '', node.value64));
 }
 
-/** @param {string} url @param {string} body */
-function put(url, body) {
+/** @param {string} url @param {string} body @param {Wanted} signal */
+function put(url, body, signal) {
   const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
-  return written(request(url, { method: 'PUT', body, headers }));
+  return written(url, { method: 'PUT', body, headers }, signal);
 }
 
 // removeDirectory removes an empty directory. The API has no condition for that and would take a
-// key of the same name too. So it looks first, and puts back a key that has come in between.
-/** @param {string} url @param {KeyNode} seen */
-async function removeDirectory(url, seen) {
+// key of the same name too. So it looks first, and puts back a key that has come in between,
+// even after the signal has ended.
+/** @param {string} url @param {KeyNode} seen @param {AbortSignal} signal */
+async function removeDirectory(url, seen, signal) {
   const { node } = await (await request(`${url}?quorum=true&values=false&limit=1`)).json();
   if (!node.dir || node.modifiedIndex !== seen.modifiedIndex) return false;
-  const { prevNode } = await written(request(`${url}?dir=true`, { method: 'DELETE' }));
+  const { prevNode } = await written(`${url}?dir=true`, { method: 'DELETE' }, signal);
   if (prevNode.dir) return true;
-  await put(`${url}?prevExist=false`, formOf(prevNode) + (prevNode.ttl ? `&ttl=${prevNode.ttl}` : ''));
+  await put(`${url}?prevExist=false`, formOf(prevNode) + (prevNode.ttl ? `&ttl=${prevNode.ttl}` : ''), null);
   return false;
 }
 
 // take makes a step, unless its key has changed since the preview.
-/** @param {Step} step */
-async function take({ key, then, now }) {
+/** @param {Step} step @param {AbortSignal} signal */
+async function take({ key, then, now }, signal) {
   const url = '/v2/keys' + forURL(key);
   const conditional = url + (now ? `?prevIndex=${now.modifiedIndex}` : '?prevExist=false');
   try {
-    if (now?.dir) return await removeDirectory(url, now);
-    if (!then) await written(request(conditional, { method: 'DELETE' }));
-    else await put(conditional, formOf(then));
+    if (now?.dir) return await removeDirectory(url, now, signal);
+    if (!then) await written(conditional, { method: 'DELETE' }, signal);
+    else await put(conditional, formOf(then), signal);
     return true;
   } catch (error) {
     if (conflicts.includes(error.code)) return false;
@@ -74,12 +75,12 @@ function independent(steps) {
 }
 
 // apply makes steps in their order, and yields a few at a time. done is false for a step whose key
-// has changed since the preview. Once stopped() is true, it sends no more requests.
+// has changed since the preview.
 /** @type {Undo['apply']} */
-export async function* apply(steps, stopped) {
-  for (let at = 0; at < steps.length && !stopped();) {
+export async function* apply(steps, signal) {
+  for (let at = 0; at < steps.length;) {
     const batch = independent(steps.slice(at, at + atOnce));
-    const results = await Promise.allSettled(batch.map(take));
+    const results = await Promise.allSettled(batch.map((step) => take(step, signal)));
     const errors = results.flatMap((r) => (r.status === 'rejected' ? [r.reason] : []));
     yield results.flatMap((r, i) => (r.status === 'fulfilled' ? [{ step: batch[i], done: r.value }] : []));
     if (errors.length) throw errors.find((error) => error.unknown) ?? errors[0];

@@ -56,27 +56,24 @@ export async function read(scope, revision, signal) {
 
 // commit gives each step a transaction of its own within one request, so that a key that has
 // changed holds up no other.
-/** @param {Step[]} steps */
-async function commit(steps) {
+/** @param {Step[]} steps @param {AbortSignal} signal */
+async function commit(steps, signal) {
   const success = steps.map(({ key: bytes, then, now }) => {
     const key = btoa(bytes);
     const compare = [{ key, target: 'MOD', result: 'EQUAL', mod_revision: now?.modifiedIndex ?? 0 }];
     const write = then ? { request_put: { key, value: then.value64 } } : { request_delete_range: { key } };
     return { request_txn: { compare, success: [write] } };
   });
-  const { responses } = await transact({ success });
+  const { responses } = await transact({ success }, signal);
   return steps.map((step, i) => ({ step, done: !!responses[i].response_txn.succeeded }));
 }
 
 /** @type {Undo['apply']} */
-export async function* apply(steps, stopped) {
+export async function* apply(steps, signal) {
   // In a shared directory, a key that is to go may be in the way of one that is to come.
   const removals = steps.filter((step) => !step.then);
   const writes = steps.flatMap((step) => (step.then ? [{ ...step, bytes: decode(step.then).bytes }] : []));
   for (const part of [removals, writes]) {
-    for await (const { result } of inBatches(part, commit)) {
-      yield result;
-      if (stopped()) return;
-    }
+    for await (const { result } of inBatches(part, (some) => commit(some, signal))) yield result;
   }
 }

@@ -15,10 +15,6 @@ export const session = openSession(top);
 /** @param {string} prefix */
 const readsAll = (prefix) => permits(session.grants.filter((grant) => grant.prefix), prefix);
 
-// A token stays in this page's memory, and so do the rights of who has it.
-let token = '';
-let login = ''; // for Pando's own routes, which take no token
-
 // strange are the refusals of those whom the server does not know, which it calls bad requests.
 const strange = /user name is empty|authentication failed|invalid auth token|revision of auth store is old/;
 
@@ -40,41 +36,40 @@ class Refusal extends ApiError {
 const refusal = (status, { message = '', error = message }, code = 0) => (
   new Refusal(status, { message: error, errorCode: code }));
 
-/** @param {string} path @param {string} body @param {{signal?: AbortSignal, headers?: object}} [options] */
-async function post(path, body, { signal, headers } = {}) {
-  const options = { method: 'POST', headers: { ...headers, 'Content-Type': 'application/json' }, body, signal };
+/** @param {string} path @param {RequestInit} options */
+async function post(path, options = {}, token = session.login.token) {
+  const headers = { ...options.headers, 'Content-Type': 'application/json' };
   try {
-    return await requestAs('/v3/' + path, options, path === 'auth/authenticate' ? '' : token);
+    return await requestAs('/v3/' + path, { ...options, method: 'POST', headers }, token);
   } catch (error) {
     throw error instanceof ApiError ? refusal(error.status, error.body) : error;
   }
 }
 
-/** @param {string} path @param {object} body @param {object} [headers] */
-export const ask = async (path, body, headers) => (await post(path, JSON.stringify(body), { headers })).json();
+/** @param {string} path @param {object} body @param {{headers?: Fields, token?: string}} options */
+export const ask = async (path, body, { headers, token } = {}) => (
+  (await post(path, { body: JSON.stringify(body), headers }, token)).json());
 
 // probe is ask for a request that may lack a right, or name a compacted revision, by no fault of the
 // user. The server does not warn of those refusals.
 /** @param {string} path @param {object} body */
-export const probe = (path, body) => ask(path, body, { 'Grpc-Metadata-Pando-Probe': 'true' });
+export const probe = (path, body) => ask(path, body, { headers: { 'Grpc-Metadata-Pando-Probe': 'true' } });
 
 // transact sends a transaction that writes.
-/** @param {object} txn */
-export const transact = (txn) => written(post('kv/txn', JSON.stringify(txn)));
+/** @param {object} txn @param {Wanted} signal */
+export const transact = (txn, signal) => written('kv/txn', { body: JSON.stringify(txn) }, signal, post);
 
 const tokenUse = 2 * 60 * 1000; // ms; the server forgets a token that nobody uses for five minutes
 
 // Every user may make this request.
 setInterval(() => {
-  if (token && !document.hidden) ask('auth/user/get', { name: session.user }).catch(() => {});
+  if (session.login.token && !document.hidden) ask('auth/user/get', { name: session.user }).catch(() => {});
 }, tokenUse);
 
-/** @type {Api['signIn']} */
-export async function signIn(name, password) {
-  const previous = [token, login];
-  token = name ? (await ask('auth/authenticate', { name, password }).catch(explainOff)).token : '';
-  login = basic(name, password);
-  return () => { [token, login] = previous; };
+/** @type {Api['loginOf']} */
+export async function loginOf(name, password) {
+  const token = name && (await ask('auth/authenticate', { name, password }, { token: '' }).catch(explainOff)).token;
+  return { name, basic: basic(name, password), token };
 }
 
 /** @param {Failure} error */
@@ -103,7 +98,7 @@ export function decode(node) {
   return { ...node, bytes, text: textOf(bytes) };
 }
 
-const missing = () => refusal(404, { message: 'there is no such key' }, codes.notFound);
+const missing = (index = 0) => new Refusal(404, { message: 'there is no such key', errorCode: codes.notFound, index });
 
 // look tells what a name is. at is the directory that somebody means who enters its name without a slash.
 /** @type {Api['look']} */
@@ -117,13 +112,13 @@ export async function look(name) {
 
 /** @type {Api['read']} */
 export async function read(key) {
-  const { kvs } = await one(key);
-  if (!kvs) throw missing();
+  const { header, kvs } = await one(key);
+  if (!kvs) throw missing(Number(header.revision));
   return decode(nodeOf(kvs[0]));
 }
 
 /** @type {Api['request']} */
-export const request = (url, options) => requestAs(url, options, login);
+export const request = (url, options) => requestAs(url, options, session.login.basic);
 
 export const shares = () => sharesFor(request);
 
@@ -138,14 +133,14 @@ export function base64(value) {
 
 // change does something to a key if it is as it was at an index, or is not there for 0. It returns what the key is then; of one that
 // is gone, only the revision.
-/** @param {string} key @param {number | undefined} index @param {object} operation */
-async function change(key, index, operation) {
+/** @param {string} key @param {number | undefined} index @param {object} operation @param {Wanted} signal */
+async function change(key, index, operation, signal) {
   const k = btoa(key);
   const condition = index ? { target: 'MOD', mod_revision: index } : { target: 'CREATE', create_revision: 0 };
   const look = { request_range: { key: k, keys_only: true } };
   const { header, succeeded, responses } = await transact({
     compare: [{ key: k, result: 'EQUAL', ...condition }], success: [operation, look], failure: [look],
-  });
+  }, signal);
   const now = responses.at(-1).response_range.kvs?.[0];
   if (succeeded) return now ? nodeOf(now) : { key, modifiedIndex: Number(header.revision) };
   if (!now) throw missing();
@@ -154,18 +149,18 @@ async function change(key, index, operation) {
 
 // write stores a value, text or bytes. A key that is there keeps its lease. A new one with a ttl (in seconds) gets its own.
 /** @type {Api['write']} */
-export async function write(key, value, { prevIndex = 0 }, ttl) {
+export async function write(key, value, { prevIndex = 0 }, ttl, signal) {
   const put = { key: btoa(key), value: base64(value) };
-  if (prevIndex) return change(key, prevIndex, { request_put: { ...put, ignore_lease: true } });
-  return putWithLease(key, 0, put, ttl);
+  if (prevIndex) return change(key, prevIndex, { request_put: { ...put, ignore_lease: true } }, signal);
+  return putWithLease(key, 0, put, ttl, signal);
 }
 
 // putWithLease gives a key a lease of its own, or none without a ttl.
-/** @param {string} key @param {number} index @param {object} put @param {number | string} [ttl] */
-async function putWithLease(key, index, put, ttl) {
+/** @param {string} key @param {number} index @param {object} put @param {TTL} ttl @param {Wanted} signal */
+async function putWithLease(key, index, put, ttl, signal) {
   const lease = ttl ? (await ask('lease/grant', { TTL: ttl })).ID : undefined;
   try {
-    return await change(key, index, { request_put: { ...put, lease } });
+    return await change(key, index, { request_put: { ...put, lease } }, signal);
   } catch (error) {
     if (lease && error.certain) await revokeUnused(lease).catch(() => {}); // it ends by itself, too
     throw error;
@@ -182,11 +177,11 @@ async function revokeUnused(ID) {
 
 // setTTL leaves the old lease alone, because other keys may have it too.
 /** @type {Api['setTTL']} */
-export const setTTL = ({ key, value64, modifiedIndex }, ttl) => (
-  putWithLease(key, modifiedIndex, { key: btoa(key), value: value64 }, ttl));
+export const setTTL = ({ key, value64, modifiedIndex }, ttl, signal) => (
+  putWithLease(key, modifiedIndex, { key: btoa(key), value: value64 }, ttl, signal));
 
 /** @type {Api['rename']} */
-export async function rename({ key, value64: value, lease, modifiedIndex }, to) {
+export async function rename({ key, value64: value, lease, modifiedIndex }, to, signal) {
   const [source, target] = [{ key: btoa(key) }, { key: btoa(to) }];
   const { succeeded, responses } = await transact({
     compare: [
@@ -195,15 +190,15 @@ export async function rename({ key, value64: value, lease, modifiedIndex }, to) 
     ],
     success: [{ request_delete_range: source }, { request_put: { ...target, value, lease } }],
     failure: [{ request_range: { ...target, count_only: true } }],
-  });
+  }, signal);
   if (succeeded) return;
   const taken = responses[0].response_range.count;
   throw refusal(409, { message: 'somebody has changed it' }, taken ? codes.exists : codes.compareFailed);
 }
 
 /** @type {Api['remove']} */
-export async function remove({ key, modifiedIndex }) {
-  return (await change(key, modifiedIndex, { request_delete_range: { key: btoa(key) } })).modifiedIndex;
+export async function remove({ key, modifiedIndex }, signal) {
+  return (await change(key, modifiedIndex, { request_delete_range: { key: btoa(key) } }, signal)).modifiedIndex;
 }
 
 /** @type {Api['count']} */
@@ -213,12 +208,12 @@ export async function count(dir) {
 }
 
 /** @type {Api['removeAll']} */
-export async function removeAll(dir, { revision = 0 }) {
+export async function removeAll(dir, { revision = 0 }, signal) {
   const keys = { key: btoa(prefixOf(dir)), range_end: btoa(end(prefixOf(dir))) };
   const { header, succeeded, responses } = await transact({
     compare: [{ ...keys, target: 'CREATE', result: 'LESS', create_revision: revision + 1 }],
     success: [{ request_delete_range: keys }],
-  });
+  }, signal);
   if (!succeeded) return null;
   const deleted = Number(responses[0].response_delete_range.deleted ?? 0);
   return { keys: deleted, index: Number(header.revision) + (deleted ? 0 : 1) }; // removing nothing takes no revision
@@ -289,9 +284,10 @@ export async function* watch({ tree, signal, begun }) {
   const alone = tree.roots.length === 1;
   if (!alone && !tree.fresh) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);
   tree.fresh = false;
-  const response = await post('watch', tree.roots.map(({ key }) => JSON.stringify({
+  const body = tree.roots.map(({ key }) => JSON.stringify({
     create_request: { ...rangeOf(key), start_revision: tree.index + 1, progress_notify: true },
-  })).join(''), { signal });
+  })).join('');
+  const response = await post('watch', { body, signal });
   for await (const { error, result } of lines(response)) {
     if (error) throw refusal(error.http_code, error);
     if (result.compact_revision) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);

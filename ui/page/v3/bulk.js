@@ -109,8 +109,8 @@ export async function existing(dir, items) {
 }
 
 /** @type {Bulk['writeAll']} */
-export async function* writeAll(changes) {
-  for await (const { batch, result: stale } of inBatches(changes, commit)) {
+export async function* writeAll(changes, signal) {
+  for await (const { batch, result: stale } of inBatches(changes, (some) => commit(some, signal))) {
     if (stale) return yield { stale };
     yield { written: batch.length };
   }
@@ -145,15 +145,15 @@ function fitting(changes) {
 }
 
 // commit writes all changes, or writes none and returns a key that is not at its prevIndex.
-/** @param {Write[]} changes */
-async function commit(changes) {
+/** @param {Write[]} changes @param {AbortSignal} signal */
+async function commit(changes, signal) {
   const { succeeded, responses } = await transact({
     compare: changes.map(({ key, prevIndex }) => (
       { key: btoa(key), target: 'MOD', result: 'EQUAL', mod_revision: prevIndex })),
     success: changes.map(({ key, bytes = '', prevIndex }) => (
       { request_put: { key: btoa(key), value: base64(bytes), ignore_lease: prevIndex > 0 } })),
     failure: changes.map(({ key }) => ({ request_range: { key: btoa(key), keys_only: true } })),
-  });
+  }, signal);
   if (succeeded) return null;
   /** @param {number} i */
   const revisionOf = (i) => Number(responses[i].response_range.kvs?.[0].mod_revision ?? 0);

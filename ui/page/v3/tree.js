@@ -4,15 +4,12 @@ import { list, one } from './api.js';
 import * as names from './names.js';
 
 const { dirOf, prefixOf, top } = names;
-const kept = 1000; // events
 
 // Tree is the v3 keys as far as they have been opened. The number beside a directory is that of all keys below.
 export class Tree extends Loaded {
   names = names;
   hidden = undefined; // v3 has no such keys
   empty = 'There are no v3 keys. Once there is one, etcd 2.3 does not start on this data directory any more.';
-  /** @type {Change[]} */
-  recent = []; // events that a part on its way may not have in it
 
   // openTop opens "/" as well, which most keys begin with, and what is alone in its directory.
   async openTop() {
@@ -45,19 +42,17 @@ export class Tree extends Loaded {
 
   /** @param {string} key @param {boolean} more */
   async read(key, more) {
-    if (!names.isDir(key)) return;
-    const old = more ? this.dirs.get(key) : undefined;
-    const prefix = prefixOf(key);
-    const from = old ? old.next : prefix;
-    const part = await list(prefix, from);
-    const dir = { nodes: old ? old.nodes.concat(part.nodes) : part.nodes, next: part.next, open: true };
-    this.dirs.set(key, dir);
-    this.readAt(part.index);
-    for (const event of this.recent) {
-      const { key: name, modifiedIndex } = event.node;
-      if (modifiedIndex > part.index && name >= from && name.startsWith(prefix)) this.change(dir, prefix, event);
-    }
-    this.changed();
+    if (names.isDir(key)) await super.read(key, more);
+  }
+
+  /** @param {string} key @param {string} [from] */
+  async list(key, from) {
+    return { ...await list(prefixOf(key), from), dir: true };
+  }
+
+  /** @param {Change} event @param {string} dir */
+  replay(event, dir, from = '') {
+    if (event.node.key >= from && names.isBelow(event.node.key, dir)) this.changeIn(prefixOf(dir), event);
   }
 
   /** @param {Entry} node */
@@ -65,32 +60,26 @@ export class Tree extends Loaded {
     return node.count;
   }
 
-  /** @param {Told} event */
-  apply(event) {
-    if (event.index) this.index = event.index;
-    if (!event.node) return;
-    const { key, modifiedIndex, createdIndex } = event.node;
-    this.recent.push({ action: event.action, node: { key, modifiedIndex, createdIndex } });
-    if (this.recent.length > 2 * kept) this.recent.splice(0, kept);
+  /** @param {Change} event */
+  change(event) {
+    const { key } = event.node;
     const root = rootOf(this, key);
     if (root?.kind !== 'dir') return;
     for (let end = prefixOf(root.key).length; ;) {
-      const prefix = key.slice(0, end);
-      const dir = this.dirs.get(dirOf(prefix));
-      if (dir) this.change(dir, prefix, event);
+      this.changeIn(key.slice(0, end), event);
       end = key.indexOf('/', end) + 1;
       if (!end) break;
     }
-    this.changedSoon();
   }
 
-  // change applies an event to a directory above its key.
-  /** @param {Dir} dir @param {string} prefix @param {Change} event */
-  change(dir, prefix, event) {
+  // changeIn applies an event to a directory above its key.
+  /** @param {string} prefix @param {Change} event */
+  changeIn(prefix, event) {
+    const dir = this.dirs.get(dirOf(prefix));
     const { key, modifiedIndex, createdIndex } = event.node;
     const slash = key.indexOf('/', prefix.length) + 1;
     const name = slash ? dirOf(key.slice(0, slash)) : key;
-    if (dir.next && name >= dir.next) return;
+    if (!dir || modifiedIndex <= (dir.index ?? 0) || (dir.next && name >= dir.next)) return;
     const at = position(dir.nodes, name);
     const old = dir.nodes[at]?.key === name ? dir.nodes[at] : null;
     if (old && modifiedIndex <= (old.revision ?? old.modifiedIndex ?? 0)) return; // it was read after that
