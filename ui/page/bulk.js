@@ -1,9 +1,9 @@
 // Reads and writes whole directories of the v2 API, for export, copy and import. v3/bulk.js has
 // functions of the same names. A note is a sentence for the user, or empty.
-import { isV3Export } from './answers.js';
+import { flatten, isV3Export } from './answers.js';
 import { codes, decode, keyURL, makeDir, request, withHidden, write } from './api.js';
-import { flatten, itemsBelow, itemsIn } from './items.js';
-import { fromText, inside } from './names.js';
+import { itemsBelow, itemsIn } from './items.js';
+import { crumbs, fromText, inside, parent } from './names.js';
 import { hiddenNote } from './text.js';
 
 // readAll asks for a directory and everything below it, with hidden keys if the user may list them.
@@ -27,7 +27,7 @@ export const directory = fromText;
 // placed gives each item its key in a directory.
 /** @type {(items: Named[], dir: string) => Item[]} */
 const placed = (items, dir) => items.map((item) => {
-  const key = fromText(dir + item.name);
+  const key = fromText(`${dir}/${item.name}`);
   // The browser would resolve the dots, and write another key than the preview shows.
   if (/\/\.\.?(\/|$)/.test(key)) throw new Error(`${key}: a name cannot be . or ..`);
   return { ...item, key };
@@ -44,7 +44,11 @@ export async function fromDirectory(from, to) {
 /** @type {Bulk['fromFile']} */
 export function fromFile(json, to) {
   if (isV3Export(json)) throw new Error('This file has v3 keys. Import it under “v3 keys”.');
-  return { items: placed(itemsIn(json), to), note: '' };
+  const items = placed(itemsIn(json), to);
+  const dirs = new Set(items.flatMap(({ key }) => crumbs(parent(key)).map((crumb) => crumb.key)));
+  const both = items.find(({ key, dir }) => !dir && dirs.has(key));
+  if (both) throw new Error(`${both.key} cannot be both a directory and a key with a value.`);
+  return { items, note: '' };
 }
 
 // existing returns the nodes that a write to a directory may replace.

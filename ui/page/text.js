@@ -67,7 +67,7 @@ export function hex(bytes) {
 // tokensOf cuts up a JSON object or list; null: the text is none. Names and values stay as they are
 // written: a number may have more digits than JavaScript keeps.
 /** @param {string} text */
-function tokensOf(text) {
+export function tokensOf(text) {
   if (!/^\s*[[{]/.test(text)) return null;
   try {
     JSON.parse(text);

@@ -3,29 +3,24 @@ import { html, useLayoutEffect, useRef, useState } from 'preact';
 import { checkAnswer } from './answers.js';
 import { Dialog } from './dialogs.js';
 import { visible } from './escapes.js';
+import { parseFile } from './json.js';
 import { isAbort } from './outcome.js';
 import { keyCount } from './text.js';
 
-/** @param {string} text */
-function parse(text) {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    throw new Error(`This is not JSON (${error.message}).`);
-  }
-}
-
 /** @param {Content} a @param {Content} b */
-const same = ({ bytes: a }, { bytes: b }) => a && a.length === b?.length && a.every((byte, i) => byte === b[i]);
+const same = ({ bytes: a }, { bytes: b }) => a === b || (a && a.length === b?.length && a.every((byte, i) => byte === b[i]));
 /** @type {<T extends {key: string}>(all: T[]) => Map<string, T>} */
 const byKey = (all) => new Map(all.map((one) => [one.key, one]));
 
 // changesOf returns the items that differ from the nodes on the server. Each has the prevIndex of
-// the node that it replaces, or 0. Of two items with the same key, the last one counts.
+// the node that it replaces, or 0.
 /** @type {(items: Item[], nodes: (KeyNode & Content)[]) => Write[]} */
 function changesOf(items, nodes) {
-  const there = byKey(nodes);
-  return [...byKey(items).values()].flatMap((item) => {
+  const [there, wanted] = [byKey(nodes), byKey(items)];
+  return items.flatMap((item) => {
+    const last = wanted.get(item.key) ?? item;
+    if (!same(last, item) || last.ttl !== item.ttl) throw new Error(`${item.key} is given twice.`);
+    if (last !== item) return [];
     const old = there.get(item.key);
     if (old?.dir && !item.dir) throw new Error(`${item.key} is a directory, so it takes no value.`);
     if (old && (item.dir || same(old, item))) return [];
@@ -41,9 +36,9 @@ async function planOf({ names, loadBulk }, dir, fields) {
   if (!fields.file && names.isBelow(names.inside(to), dir)) {
     throw new Error('A directory cannot be copied into itself.');
   }
-  const json = fields.file && parse(await fields.file.text());
-  const { items, note } = fields.file ? bulk.fromFile(json, to) : await bulk.fromDirectory(dir, to);
+  const json = fields.file && parseFile(await fields.file.arrayBuffer());
   const missing = checkAnswer(json);
+  const { items, note } = fields.file ? bulk.fromFile(json, to) : await bulk.fromDirectory(dir, to);
   return { changes: changesOf(items, await bulk.existing(to, items)), note: missing + note };
 }
 

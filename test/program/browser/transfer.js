@@ -55,7 +55,7 @@ async function v3BytesAndLeases({ page, url, sees, open, upload, write, tries })
 
   const etcdctl = { ...JSON.parse(file), prefix: undefined };
   await tries(JSON.stringify(etcdctl), '+ /to/digits');
-  await tries(JSON.stringify({ ...etcdctl, kvs: [{ key: '?' }] }), 'Entry 1 of kvs needs a key');
+  await tries(JSON.stringify({ ...etcdctl, kvs: [{ key: '?', value: '' }] }), 'Entry 1 of kvs needs a key');
   await tries('{"db": {"größe": 1}}', '+ /to/db/größe');
   await tries(JSON.stringify({ kvs: etcdctl.kvs, more: true }), 'only a part of the keys');
   await tries(JSON.stringify(etcdctl.kvs), 'Import the whole answer.');

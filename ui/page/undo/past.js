@@ -1,7 +1,7 @@
 // What the page asks of /v2/past, for the undo of both APIs. Keys are bytes (see ../escapes.js).
+import { flatten } from '../answers.js';
 import { codes, isAbsent, withHidden } from '../api.js';
 import { forURL, toBytes } from '../escapes.js';
-import { flatten } from '../items.js';
 import { checkSize } from './limits.js';
 
 /** @typedef {{index: number, expiresAbove?: boolean, shares?: string[], timed?: string[]}} Facts */

@@ -1,6 +1,6 @@
 // Reads and writes whole directories of the v3 API. ../bulk.js describes the exported functions.
-import { isV3Export } from '../answers.js';
-import { itemsIn } from '../items.js';
+import { isV3Export, lower } from '../answers.js';
+import { itemsIn, itemsOf } from '../items.js';
 import { keyCount } from '../text.js';
 import { base64, nodeOf, range, transact } from './api.js';
 import { bytesOf, dirOf, fromText, prefixOf } from './names.js';
@@ -78,19 +78,24 @@ function commonDirectory(items) {
   return prefix.slice(0, prefix.lastIndexOf('/') + 1);
 }
 
+/** @param {Named[]} items */
+const keysOf = (items) => items.filter((item) => !item.dir).map((item) => ({ ...item, key: fromText(item.name) }));
+
 // fromFile keeps the names of exported keys if they are all in the directory. Otherwise that
 // directory takes the place of the exported one.
 /** @type {Bulk['fromFile']} */
 export function fromFile(json, dir) {
   const to = prefixOf(dir);
-  if (!isV3Export(json)) {
-    const items = itemsIn(json).filter((item) => !item.dir);
-    return moved(items.map((item) => ({ ...item, key: fromText(item.name) })), '/', to || '/');
+  const own = json.api === 'v3' && json.node; // from `pando export --v3`
+  if (!own && !isV3Export(json)) {
+    const items = keysOf(itemsIn(json, true));
+    return moved(to ? items.map((item) => ({ ...item, key: item.key.replace(/^\//, '') })) : items, '', to);
   }
-  const items = (json.kvs ?? []).map(checkedItem);
+  const items = own ? keysOf(itemsOf(own.nodes ?? [], true)) : (json.kvs ?? []).map(lower).map(checkedItem);
   const common = commonDirectory(items);
   if (common.startsWith(to)) return moved(items, to, to);
-  const exported = json.prefix === undefined ? common : atob(json.prefix);
+  let exported = json.prefix === undefined ? common : atob(json.prefix);
+  if (own?.key) exported = prefixOf(directory(own.key));
   return moved(items, common.startsWith(exported) ? exported : common, to);
 }
 
