@@ -4,6 +4,12 @@
 // build step: the browser gets the files in page as they are, less their JSDoc.
 // page/vendor has libraries as they are published, with their licences.
 //
+// A new view needs no guards of its own against late responses, if it follows three rules. It keeps its
+// state in components, because a sign-in begins a new visit (beginVisit in api.js), which aborts all
+// reads and mounts all views afresh. It reads with useCurrent in live.js, which reads again after a
+// failure or an event. It writes in the submit of a Dialog and passes that signal to each write, so
+// that a closed dialog sends nothing more; whatever follows a success belongs in the Dialog's done.
+//
 // The modules import each other without circles. TypeScript checks their JSDoc comments against
 // types.d.ts (make lint-js).
 package ui

@@ -52,12 +52,12 @@ export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', 
   // The event "close" comes a frame too late to stop a write. A field for a file has its own "cancel".
   /** @param {Event} event */
   function dismiss({ target, currentTarget }) {
-    if (target !== currentTarget) return;
+    if (target !== currentTarget || life.signal.aborted) return;
     box.current.close();
     close();
   }
   return html`
-    <dialog ref=${box} onCancel=${dismiss} aria-label=${title}>
+    <dialog ref=${box} onCancel=${dismiss} onClose=${dismiss} aria-label=${title}>
       <form onSubmit=${send}>
         <h2>${title}</h2>
         ${children}

@@ -1,6 +1,6 @@
 // The state of a key that is shown, and perhaps edited, apart from how it looks.
 import { useLayoutEffect } from 'preact';
-import { codes, isAbsent, ownDrafts, removed } from './api.js';
+import { codes, isAbsent, ownDrafts, removed, visit } from './api.js';
 import { listen } from './live.js';
 import { outcomeText } from './outcome.js';
 import { left, pretty } from './text.js';
@@ -31,6 +31,7 @@ class Editing {
   saving = false;
   allowed = true;
   indented = false; // JSON is shown indented, which is no edit
+  interrupted = false; // a sign-in has hidden the unsaved text
   saves = 0;
   index = 0; // of the newest event or read
 
@@ -46,10 +47,11 @@ class Editing {
   enter(render, denied) {
     const unsaved = this.doubts.size ? 'Perhaps saved: the outcome is unknown.' : 'This text is not saved yet.';
     this.set({ render, denied, user: this.api.session.user, allowed: true, note: this.dirty ? unsaved : '' });
+    const { signal } = visit;
     const stop = listen((event) => this.told(event));
     return () => {
       stop();
-      this.set({ render: null });
+      this.set({ render: null, interrupted: signal.aborted && this.dirty });
     };
   }
 

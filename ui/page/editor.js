@@ -24,9 +24,7 @@ export function Editor({ edit, writable }) {
   const typed = ({ target }) => edit.set({ draft: target.value, note: '' });
   /** @type {Ref<HTMLElement>} */
   const field = useRef();
-  useEffect(() => { // a sign-in has interrupted the user
-    if (edit.dirty && document.activeElement?.id === 'user') field.current.focus();
-  }, []);
+  useEffect(() => { if (edit.interrupted && document.activeElement?.id === 'user') field.current.focus(); }, []);
   const asked = useRef(false);
   // Rights are looked up when somebody begins to edit, not for each key that is read.
   async function begin() {

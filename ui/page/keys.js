@@ -47,6 +47,7 @@ function useTree({ api, at, begun }, setNote, setAsking) {
     if (stranger && !at.access) setAsking({ sign: whoAreYou, onArrival: true });
     if (fresh.roots.length) begun(fresh.whole && !fresh.rows().length);
     setTree(fresh);
+    changed();
     setNote('');
   }
 
@@ -69,7 +70,7 @@ function useTree({ api, at, begun }, setNote, setAsking) {
       // A guest's directory can be refused because it is shared. The others still open.
       const onArrival = denied && !tree.begun && !tree.roots.length;
       setAsking({ sign: denied ? why : message, onArrival });
-      if (onArrival) tree.begin();
+      if (onArrival) tree.begin().then(changed);
     }).finally(() => { renewal.current = null; });
   }
 

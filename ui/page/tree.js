@@ -62,13 +62,12 @@ export class Tree {
     return this;
   }
 
-  // begin loads what is shown first, with the place that the address says, and has it drawn at once.
+  // begin loads what is shown first, with the place that the address says. The caller has it drawn.
   /** @param {string} [key] */
   async begin(key) {
     await this.openTop();
     if (key && key !== this.names.top) await this.reveal(key).catch(() => {}); // who shows the key says what is wrong
     this.begun = true;
-    this.changed();
   }
 
   openTop() {
