@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"pando/test/harness/must"
-	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -20,11 +19,16 @@ func startWithShare(t *testing.T) *server.Server {
 		put(t, c, key, "value", "value of "+key)
 		put3(t, s.Endpoint, 0, key, "value of "+key)
 	}
-	enablePasswords3(t, s.Endpoint)
-	askAuth(t, s.Endpoint, "PUT", "/users/root", `{"user":"root","password":"r"}`)
-	askAuth(t, s.Endpoint, "PUT", "/enable", "")
-	askAuth(t, s.Endpoint, "DELETE", "/roles/guest", "")
+	enablePasswords(t, s.Endpoint)
 	return s
+}
+
+// enablePasswords gives both APIs a root, and no guest.
+func enablePasswords(t *testing.T, endpoint string) {
+	enablePasswords3(t, endpoint)
+	askAuth(t, endpoint, "PUT", "/users/root", `{"user":"root","password":"r"}`)
+	askAuth(t, endpoint, "PUT", "/enable", "")
+	askAuth(t, endpoint, "DELETE", "/roles/guest", "")
 }
 
 func TestAccess(t *testing.T) {
@@ -36,14 +40,6 @@ func TestAccess(t *testing.T) {
 			walk(t, "access.js", s.Endpoint, api)
 			s.AwaitLog(t, "wrong user name or password")
 		})
-	}
-}
-
-func TestLateResponses(t *testing.T) {
-	need.Full(t)
-	t.Parallel()
-	for _, api := range []string{"v2", "v3"} {
-		t.Run(api, func(t *testing.T) { walk(t, "late.js", startWithShare(t).Endpoint, api) })
 	}
 }
 

@@ -4,7 +4,7 @@
 // The window is not one of Playwright's: those report each request and script to it, which takes
 // as long as a fifth of the first view.
 const { setTimeout: pause } = require('node:timers/promises');
-const { launch } = require('./page.js');
+const { launch, openWindow } = require('./page.js');
 
 const loads = 21;
 
@@ -26,24 +26,6 @@ function observe() {
     const files = performance.getEntries().filter((e) => e.name.includes('/ui/'));
     return { ms, bytes: files.reduce((sum, e) => sum + (e.encodedBodySize ?? 0), 0) };
   })();
-}
-
-// openWindow returns a function that sends a DevTools command to a new window, one at a time.
-async function openWindow(browser, context) {
-  const blank = { ...context, url: 'about:blank', width: 1280, height: 860 };
-  const target = await browser.send('Target.createTarget', blank);
-  const session = await browser.send('Target.attachToTarget', target);
-  return (method, params) => new Promise((resolve, reject) => {
-    browser.on('Target.receivedMessageFromTarget', function receive({ message }) {
-      const { id, result, error } = JSON.parse(message);
-      if (!id) return;
-      browser.off('Target.receivedMessageFromTarget', receive);
-      if (error) reject(new Error(`${method}: ${error.message}`));
-      else resolve(result);
-    });
-    const message = JSON.stringify({ id: 1, method, params });
-    browser.send('Target.sendMessageToTarget', { ...session, message }).catch(reject);
-  });
 }
 
 // untilIdle waits until the browser uses less than a tenth of a processor. A new window keeps it

@@ -26,6 +26,29 @@ function launch() {
   return chromium.launch({ executablePath: browser(), args: process.getuid?.() === 0 ? ['--no-sandbox', ...flags] : flags });
 }
 
+// openWindow returns a function that sends a DevTools command to a new window, one at a time.
+// Unlike Playwright's pages, the window does not report each request, which takes processor time.
+/**
+ * @param {import('playwright-core').CDPSession} browser @param {object} [context]
+ * @returns {Promise<(method: string, params?: object) => Promise<any>>}
+ */
+async function openWindow(browser, context) {
+  const blank = { ...context, url: 'about:blank', width: 1280, height: 860 };
+  const target = await browser.send('Target.createTarget', blank);
+  const session = await browser.send('Target.attachToTarget', target);
+  return (method, params) => new Promise((resolve, reject) => {
+    browser.on('Target.receivedMessageFromTarget', function receive({ message }) {
+      const { id, result, error } = JSON.parse(message);
+      if (!id) return;
+      browser.off('Target.receivedMessageFromTarget', receive);
+      if (error) reject(new Error(`${method}: ${error.message}`));
+      else resolve(result);
+    });
+    const message = JSON.stringify({ id: 1, method, params });
+    browser.send('Target.sendMessageToTarget', { ...session, message }).catch(reject);
+  });
+}
+
 // keepClicks sends the release of the mouse button to the element on which it was pressed. Without
 // that, a click is lost if something that loads above the element moves it in between.
 /** @param {Page} page */
@@ -129,16 +152,30 @@ async function downloaded(page, button) {
 
 // hold keeps the page's next request to a URL from the server. It runs start(), which causes that
 // request, and then meanwhile(), before it lets the request go on.
-/** @type {(page: Page, pattern: string | RegExp, start: () => unknown, meanwhile: () => unknown) => Promise<void>} */
+/** @param {Page} page @param {string | RegExp} pattern @param {() => unknown} start @param {() => unknown} meanwhile */
 async function hold(page, pattern, start, meanwhile) {
+  const route = await intercept(page, pattern, start);
+  await meanwhile();
+  await route.continue();
+}
+
+// holdResponse is hold for a request that the server has already answered.
+/** @type {typeof hold} */
+async function holdResponse(page, pattern, start, meanwhile) {
+  const route = await intercept(page, pattern, start);
+  const response = await route.fetch();
+  await meanwhile();
+  await route.fulfill({ response });
+}
+
+/** @type {(page: Page, pattern: string | RegExp, start: () => unknown) => Promise<import('playwright-core').Route>} */
+async function intercept(page, pattern, start) {
   /** @type {(route: import('playwright-core').Route) => void} */
   let arrived = () => {};
   const held = new Promise((resolve) => { arrived = resolve; });
   await page.route(pattern, arrived, { times: 1 });
   await start();
-  const route = await held;
-  await meanwhile();
-  await route.continue();
+  return held;
 }
 
 // mistype tries to sign in as root with a wrong password, and gives up. Bob is signed in.
@@ -209,6 +246,6 @@ async function until(element, action) {
 }
 
 module.exports = {
-  launch, journey, leave, scene, pictures, downloaded, hold, mistype, fact, until,
+  launch, openWindow, journey, leave, scene, pictures, downloaded, hold, holdResponse, mistype, fact, until,
   put, get, ask3, put3, get3, watchers,
 };

@@ -1,0 +1,37 @@
+// A key opens although changes overtake each of its reads, and a quiet page reads no keys. The
+// argument is the API.
+const assert = require('node:assert/strict');
+const { journey, leave, put, put3, until } = require('./page.js');
+const { userOf } = require('./past.js');
+
+journey({}, async (page, url, api) => {
+  const { go, value, listed, sees } = userOf(page, url);
+  const [key, dir] = api === 'v3' ? ['v3=/d/k', 'v3=/d/*'] : ['/d/k', '/d'];
+  const reads = /kv\/(range|txn)|v2\/keys(?!.*wait=)/;
+  let count = 0;
+  const change = () => (api === 'v3' ? put3(url, '/d/k', `${++count}`) : put(url, '/d/k', { value: `${++count}` }));
+  await change();
+  await leave(page, url);
+  await page.clock.install();
+  await page.route(reads, async (route) => {
+    const response = await route.fetch();
+    await Promise.all(Array.from({ length: 10 }, change));
+    await route.fulfill({ response });
+  });
+  await go(key);
+  await until(value, change);
+  await page.unrouteAll({ behavior: 'wait' });
+  await change();
+  await page.waitForFunction((text) => document.querySelector('textarea')?.value === text, `${count}`);
+
+  for (const [place, shown] of /** @type {const} */ ([[key, value], [dir, listed(`k ${count}`)]])) {
+    await leave(page, url);
+    await go(place);
+    await shown.waitFor();
+    await sees(/^live$/);
+    let asked = 0;
+    page.on('request', (request) => { asked += Number(reads.test(request.url())); });
+    await Promise.all([page.waitForResponse(/holder\.txt/), page.clock.runFor(20000)]);
+    assert.equal(asked, 0);
+  }
+});

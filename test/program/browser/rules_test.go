@@ -1,0 +1,46 @@
+//go:build long
+
+package browser
+
+import (
+	"testing"
+
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+func TestRules(t *testing.T) {
+	t.Parallel()
+	walk(t, "rules.js", startWithShare(t).Endpoint)
+}
+
+// inEachAPI runs a test of a release for v2 and for v3.
+func inEachAPI(t *testing.T, test func(t *testing.T, api string)) {
+	need.Full(t)
+	t.Parallel()
+	for _, api := range []string{"v2", "v3"} {
+		t.Run(api, func(t *testing.T) { test(t, api) })
+	}
+}
+
+func TestLateResponses(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) { walk(t, "late.js", startWithShare(t).Endpoint, api) })
+}
+
+func TestWordsOfAccess(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) { walk(t, "words.js", startWithShare(t).Endpoint, api) })
+}
+
+func TestImportsAgree(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) {
+		s, _ := start(t)
+		walk(t, "imports.js", s.Endpoint, api, server.Build(t))
+	})
+}
+
+func TestBusyAndQuietKeys(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) {
+		s, _ := start(t)
+		walk(t, "busy.js", s.Endpoint, api)
+	})
+}
