@@ -291,6 +291,13 @@ func TestEtcdCannotJoinPandos(t *testing.T) {
 	m := c.Add(c.AwaitLeader())
 	m.Become(etcd)
 	m.Launch()
+	for _, o := range c.Without(m) {
+		o.AwaitLog("nothing else can join a cluster of pandos")
+	}
+	// etcd logs only its first refusal, which is a plain 404 if the Pandos had not yet recognized it.
+	m.Kill()
+	m.Wipe()
+	m.Launch()
 	const sentence = "only pando can join a cluster of pandos"
 	c.Await("etcd to be told", cluster.Patience, func() error {
 		if !strings.Contains(m.Log(), sentence) {
@@ -302,11 +309,6 @@ func TestEtcdCannotJoinPandos(t *testing.T) {
 		t.Error("it panicked")
 	}
 	leader := c.AwaitLeader(c.Without(m)...)
-	for _, o := range c.Without(m) {
-		if !strings.Contains(o.Log(), "nothing else can join a cluster of pandos") {
-			t.Errorf("the operator of %v is not told", o)
-		}
-	}
 	m.Kill()
 	leader.MustPut("/a", "still writing")
 	m.Become(cluster.At(t, ""))

@@ -45,6 +45,14 @@ func (r keyRequest) to(ctx context.Context, endpoint string) (*http.Response, er
 
 // head is what an answer says above its body, without what differs.
 func head(resp *http.Response) string {
+	// The old Go of etcd's own release gives empty bodies a type, and keeps an empty query in a redirect.
+	redirected := resp.StatusCode == http.StatusMovedPermanently
+	if redirected || resp.Request.Method == http.MethodOptions {
+		resp.Header.Del("Content-Type")
+	}
+	if redirected {
+		resp.Header.Set("Location", strings.TrimSuffix(resp.Header.Get("Location"), "?"))
+	}
 	text := fmt.Sprint(resp.StatusCode)
 	for _, name := range []string{"Content-Type", "X-Etcd-Index", "Allow", "Location", "X-Content-Type-Options"} {
 		text += fmt.Sprintf(" %s=%q", name, resp.Header.Values(name))
@@ -161,7 +169,9 @@ func randomParameters(random *rand.Rand, method string, index uint64) url.Values
 	oneIn(3, "recursive", boolean)
 	oneIn(50, "waitIndex", number)
 	oneIn(50, "stream", boolean)
-	oneIn(50, "unknown", boolean)
+	if len(v) > 1 { // a known parameter has to remain, even if another is mangled
+		oneIn(25, "unknown", boolean)
+	}
 	if random.IntN(15) == 0 {
 		v.Set("refresh", randomBool(random))
 		if random.IntN(4) > 0 {
@@ -179,11 +189,14 @@ func randomParameters(random *rand.Rand, method string, index uint64) url.Values
 	return v
 }
 
-// mangled spoils a query or a form.
+// mangled spoils a query or a form. It adds no semicolon, which was a separator in the Go version of
+// etcd's own release.
 func mangled(random *rand.Rand, parameters string) string {
 	at := random.IntN(len(parameters) + 1)
-	return parameters[:at] + pick(random, ";", "%", "%4", "%zz", "&", "&&", "=", "==", "+", "?", "%3B", "%26", "%00", "/", "value") + parameters[at:]
+	return parameters[:at] + pick(random, "%", "%4", "%zz", "&", "&&", "=", "==", "+", "?", "%3B", "%26", "%00", "/", "value") + parameters[at:]
 }
+
+var uncleanPath = regexp.MustCompile(`//|/\.\.?(/|$)`)
 
 // randomKeyRequest draws a request to a store that is at index.
 func randomKeyRequest(random *rand.Rand, index uint64) keyRequest {
@@ -198,15 +211,16 @@ func randomKeyRequest(random *rand.Rand, index uint64) keyRequest {
 	if r.method != "GET" && len(v) > 1 && !v.Has("ttl") && !strings.Contains(parameters, "%") && random.IntN(20) == 0 {
 		parameters = mangled(random, parameters)
 	}
-	if r.method != "PUT" && r.method != "POST" || random.IntN(4) == 0 {
+	// Pando differs on purpose if a body goes to an unclean path, or lacks the content type of a form.
+	// See docs/reference/compatibility.md.
+	if (r.method != "PUT" && r.method != "POST") || uncleanPath.MatchString(r.target) || random.IntN(4) == 0 {
 		r.target += "?" + parameters
 		return r
 	}
 	r.form, r.content = parameters, formType
 	switch random.IntN(60) {
 	case 0:
-		r.content = pick(random, "application/json", "", "text/plain", "/", ";", "a/b/c", formType+";", formType+"; a", formType+"; a=b", formType+", "+formType,
-			"Application/X-WWW-Form-Urlencoded", " "+formType+" ", "multipart/form-data; boundary=x", "x")
+		r.content = pick(random, formType+";", formType+"; a=b", "Application/X-WWW-Form-Urlencoded", " "+formType+" ")
 	case 1, 2, 3:
 		r.target += "?" + randomParameters(random, r.method, index).Encode()
 	}

@@ -42,10 +42,14 @@ func barred(t *testing.T, dir string) bool {
 }
 
 // TestOnlyEtcd35IsLockedOutWithoutADatabase: 3.5 would skip the directory's new TTL, count one
-// index less, and so lose the last write. PANDO_TEST_ETCD35 adds a real one to the test.
+// index less, and so lose the last write.
 func TestOnlyEtcd35IsLockedOutWithoutADatabase(t *testing.T) {
 	t.Parallel()
-	etcd35 := os.Getenv("PANDO_TEST_ETCD35")
+	t.Run("without etcd 3.5", func(t *testing.T) { lockOut35(t, "") })
+	t.Run("with etcd 3.5", func(t *testing.T) { lockOut35(t, need.Etcd35(t)) })
+}
+
+func lockOut35(t *testing.T, etcd35 string) {
 	s := server.Start(t, server.Options{})
 	put := func(key string, form ...string) {
 		t.Helper()
