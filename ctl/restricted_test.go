@@ -12,13 +12,14 @@ import (
 
 	"pando/client"
 	"pando/ctl"
+	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
 // startRestricted starts a server with passwords in both APIs. Only one API has the user app, who
-// may read and write /app/*, take the lock job, read /public, and write /inbox.
+// may read and write /app/*, take the lock job, read /public and /half*, and write /inbox and /half/a.
 func startRestricted(t *testing.T, v3 bool) *server.Server {
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--bcrypt-cost=4", "--enable-v3"}})
 	ctx, rights := t.Context(), []string{"/app/*", "/_locks/job*"}
@@ -28,8 +29,8 @@ func startRestricted(t *testing.T, v3 bool) *server.Server {
 		must.Succeed(t, accounts.AddRole(ctx, "guest"))
 		if inV3 == v3 {
 			must.Succeed(t, accounts.AddRole(ctx, "app"))
-			must.Succeed(t, accounts.GrantRole(ctx, "app", client.Grants{Read: append(rights, "/public"), Write: rights}))
-			must.Succeed(t, accounts.GrantRole(ctx, "app", client.Grants{Write: []string{"/inbox"}}))
+			must.Succeed(t, accounts.GrantRole(ctx, "app", client.Grants{Read: append(rights, "/public", "/half*"), Write: rights}))
+			must.Succeed(t, accounts.GrantRole(ctx, "app", client.Grants{Write: []string{"/inbox", "/half/a"}}))
 			must.Succeed(t, accounts.AddUser(ctx, "app", "pw"))
 			must.Succeed(t, accounts.GrantUser(ctx, "app", []string{"app"}))
 		}
@@ -39,7 +40,8 @@ func startRestricted(t *testing.T, v3 bool) *server.Server {
 }
 
 // restrictedUse is a command line of a user who may read and write /app/*. $U is the server, $F a
-// file with the keys of /app/d, and $I the index before the first change of /app/k.
+// file with the keys of /app/d, $G a file with the keys a and b, and $I the index before the first
+// change of /app/k.
 type restrictedUse struct {
 	line string
 	// v2 and v3 are works, lacking, or the key that the error has to name.
@@ -91,6 +93,7 @@ var restrictedUses = []restrictedUse{
 	{"undo --yes --before $I /app/", "/app", works},
 	{"import --to /app/ --prune $F", works, works},
 	{"import --to /app $F", "/app", works},
+	{"import --atomic --to /half/ $G", "/half/b", "/half/b"},
 	{"elect --ttl 1h /app/leader me -- true", works, lacking},
 	{"lock --ttl 1h job -- true", works, lacking},
 	{"lock --ttl 1h foreign -- true", "/_locks/foreign", lacking},
@@ -123,7 +126,8 @@ func useRestricted(t *testing.T, v3 bool) {
 	first, err := root.Set(t.Context(), "/app/d/a", "1", client.SetOptions{})
 	must.Succeed(t, err)
 	must.Return(t)(root.Set(t.Context(), "/app/k", "1", client.SetOptions{}))
-	variables := strings.NewReplacer("$U", s.Endpoint, "$F", clitest.Saved(t, `{"a":"1"}`), "$I", fmt.Sprint(first.Index))
+	variables := strings.NewReplacer("$U", s.Endpoint, "$F", clitest.Saved(t, `{"a":"1"}`), "$I", fmt.Sprint(first.Index),
+		"$G", clitest.Saved(t, `{"a":"2","b":"2"}`))
 	launch := func(t *testing.T, line string) *server.Server {
 		line = fmt.Sprintf("-u app:pw --v3=%t %s", v3, variables.Replace(line))
 		cmd := exec.Command(server.Build(t), clitest.At(s.Endpoint, line)...)
@@ -154,25 +158,40 @@ func useRestricted(t *testing.T, v3 bool) {
 	}
 	t.Run("no refusal is left", func(t *testing.T) { wantNoRefusal(t, s) })
 	// v2's commands probe v3 without a login. A user cannot keep a request out of the history as a probe.
-	history := clitest.Run(t, s, "-u root:pw history")
-	if strings.Contains(history, "Range") != v3 {
-		t.Errorf("refused probes must be recorded if and only if they have a login:\n%s", history)
+	t.Run("probes in the history", func(t *testing.T) {
+		history := clitest.Run(t, s, "-u root:pw history")
+		if strings.Contains(history, "Range") != v3 {
+			t.Errorf("refused probes must be recorded if and only if they have a login:\n%s", history)
+		}
+	})
+	for _, key := range []string{"/app/k", "/public", "/half/a"} {
+		must.Return(t)(root.Set(t.Context(), key, "1", client.SetOptions{}))
 	}
-	must.Return(t)(root.Set(t.Context(), "/app/k", "1", client.SetOptions{}))
-	must.Return(t)(root.Set(t.Context(), "/public", "1", client.SetOptions{}))
 	for line, key := range refused {
 		if key == lacking {
 			continue
 		}
 		t.Run(line, func(t *testing.T) {
+			before := stateOf(t, root)
 			command := launch(t, line)
 			if command.ExitCode(t) == 0 {
 				t.Error("the command has succeeded")
 			}
 			command.Said(t, "Access to "+key)
+			if after := stateOf(t, root); after != before {
+				t.Errorf("the refused command has changed %s to %s", before, after)
+			}
 		})
 	}
 	s.AwaitLog(t, "was refused")
+}
+
+// stateOf returns the value of /app/k and the index of the API, which a change of any key raises.
+func stateOf(t *testing.T, root keyspace.Space) string {
+	t.Helper()
+	r, err := root.Get(t.Context(), "/app/k", client.GetOptions{})
+	must.Succeed(t, err)
+	return fmt.Sprintf("%q at index %d", r.Node.Value, r.Index)
 }
 
 func wantNoRefusal(t *testing.T, s *server.Server) {

@@ -153,7 +153,10 @@ func TestPasswordsFollowNoRedirectAndShowInNoMessage(t *testing.T) {
 		http.NotFound(w, r)
 	}))
 	defer second.Close()
-	first := httptest.NewServer(http.RedirectHandler(second.URL, http.StatusTemporaryRedirect))
+	first := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// The path stays, because a write follows no redirect to another route.
+		http.Redirect(w, r, second.URL+r.URL.Path, http.StatusTemporaryRedirect)
+	}))
 	defer first.Close()
 	url := strings.Replace(first.URL, "//", "//root:s3cret@", 1)
 	for _, line := range []string{
