@@ -92,7 +92,7 @@ func TestAWriteNamesItsClientAfterThatHasLeft(t *testing.T) {
 	})
 }
 
-func TestBesideTheLastRelease(t *testing.T) {
+func TestBesideRelease10(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 2})
 	ours, old := c.Members()[0], c.Members()[1]

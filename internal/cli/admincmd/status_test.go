@@ -45,19 +45,20 @@ func TestStatusWithoutThePage(t *testing.T) {
 	awaitStatus(t, s.Endpoint, `leader +1\.`, "are not checked", "No problems")
 }
 
-// The first member runs a release that sends no verdict.
+// The first member runs an earlier release. 1.4.0 sends no verdict.
 func TestStatusOfSitesAndALostQuorum(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3})
 	all := c.Members()
-	all[0].Become(cluster.At(t, server.Release(t, "1.4.0")))
+	version := server.VersionOrLast("1.4.0")
+	all[0].Become(cluster.At(t, server.Release(t, version)))
 	all[0].Launch("--site", "fra")
 	all[1].Launch("--site", "fra")
 	all[2].Launch("--site", "oslo", "--avoid-leadership")
 	c.AwaitReady(all...)
 	for _, m := range all[:2] {
-		awaitStatus(t, m.Endpoint, `m0 +fra +\w+ +1\.4\.0`, `oslo +follower \(avoids leading\)`, "depends on one site")
+		awaitStatus(t, m.Endpoint, `m0 +fra +\w+ +`+regexp.QuoteMeta(version), `oslo +follower \(avoids leading\)`, "depends on one site")
 	}
 	all[0].Kill()
 	all[1].Kill()

@@ -8,8 +8,8 @@ import (
 	"pando/test/harness/server"
 )
 
-// TestMoveAmongTheLastRelease moves the only upgraded member. The others answer no greeting.
-func TestMoveAmongTheLastRelease(t *testing.T) {
+// TestMoveAmongRelease11 moves the only upgraded member. The others answer no greeting.
+func TestMoveAmongRelease11(t *testing.T) {
 	release := server.Release(t, "1.1.0")
 	network, a, b, c := threeMachines(t)
 	found(a, b, c)

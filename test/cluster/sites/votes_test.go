@@ -84,7 +84,7 @@ func TestTwoSitesAreReportedUntilThereIsAThird(t *testing.T) {
 }
 
 // Members without --site are one site, and one site is no reason for a warning.
-func TestLastReleaseCountsAsOneSite(t *testing.T) {
+func TestRelease13CountsAsOneSite(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.At(t, server.Release(t, "1.3.0"))})
 	all := c.Members()

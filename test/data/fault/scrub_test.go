@@ -236,7 +236,7 @@ func TestNoFalseAlarmAfterOthers(t *testing.T) {
 	c.load(1, 100)
 	flipIn(t, newestLog(t, s.Dir), "precious")
 	s.AwaitLog(t, "healed the damage")
-	for _, other := range []server.Options{{Binary: "etcd", Args: []string{"--enable-v2"}}, {Binary: server.Release(t, "1.1.0")}} {
+	for _, other := range []server.Options{{Binary: "etcd", Args: []string{"--enable-v2"}}, {Binary: server.ReleaseOrLast(t, "1.1.0")}} {
 		for _, defragment := range []bool{false, true} {
 			c.must(nil, s.Stop())
 			other.Dir = s.Dir

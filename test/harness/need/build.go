@@ -28,7 +28,8 @@ func Full(t testing.TB) {
 func IsFull() bool { return builtWith("-tags", "full") }
 
 // NoRaceDetector skips a long test of one goroutine under the race detector, which would slow it
-// down ten times and could find nothing. CI also runs it without the detector.
+// down ten times and could find nothing. CI then runs the test only if it is part of `make test`, or
+// if .ci/suites lists its folder. Otherwise the test is left to `make test-long`.
 func NoRaceDetector(t testing.TB) {
 	t.Helper()
 	if builtWith("-race", "true") {

@@ -54,10 +54,15 @@ func LastRelease(t testing.TB) string {
 // test in CI whose main subject is not the old release.
 func ReleaseOrLast(t testing.TB, version string) string {
 	t.Helper()
+	return Release(t, VersionOrLast(version))
+}
+
+// VersionOrLast returns the version that ReleaseOrLast builds.
+func VersionOrLast(version string) string {
 	if need.IsFull() {
-		return Release(t, version)
+		return version
 	}
-	return LastRelease(t)
+	return lastVersion()
 }
 
 // ReleaseFunc puts off the call of Release, for a table whose rows run as subtests.
