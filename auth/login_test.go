@@ -22,6 +22,16 @@ func allowed(t testing.TB, s *Service, m *lone, user, password string) bool {
 	return err == nil
 }
 
+func TestRootHasItsRoleEvenIfItsRecordLacksIt(t *testing.T) {
+	s, m, _ := service(t)
+	for name, want := range map[string]bool{RootName: true, "u": false} {
+		weak(t, s, m, name, "p")
+		if got := allowed(t, s, m, name, "p"); got != want {
+			t.Errorf("%s without roles may read: %t", name, got)
+		}
+	}
+}
+
 // A password is remembered until another one is set, whatever else changes.
 func TestVerifiedLoginsAreRemembered(t *testing.T) {
 	s, m, _ := service(t)

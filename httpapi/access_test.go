@@ -135,6 +135,9 @@ func TestSelfNamesOnlyCertificatesThatCount(t *testing.T) {
 		if !strings.Contains(w.Body.String(), `"user":"`+c.user+`"`) {
 			t.Errorf("%+v: %s", c, w.Body)
 		}
+		if got := w.Header().Get("Cache-Control"); got != "no-store" {
+			t.Errorf("%+v: with Cache-Control %q, a cache may give the response to another user", c, got)
+		}
 	}
 }
 

@@ -110,8 +110,12 @@ func TestWhole(t *testing.T) {
 		if _, err := Verify(bytes.NewReader(spoilt), int64(len(spoilt)), nil); err == nil {
 			t.Errorf("a turned bit in byte %d was not noticed", at)
 		}
-		if r, err := Receive(fsys.OS, t.TempDir(), bytes.NewReader(spoilt)); err == nil {
+		empty := t.TempDir()
+		if r, err := Receive(fsys.OS, empty, bytes.NewReader(spoilt)); err == nil {
 			t.Errorf("a turned bit in byte %d was received: %+v", at, r)
+		}
+		if left, err := os.ReadDir(empty); err != nil || len(left) > 0 {
+			t.Errorf("the refusal of byte %d has left %v: %v", at, left, err)
 		}
 	}
 	if _, err := Verify(bytes.NewReader(sent.Bytes()[:sent.Len()-3]), all.Size()-3, nil); err == nil {

@@ -81,11 +81,16 @@ func TestTimelineNamesARestoreOnce(t *testing.T) {
 	file, dir := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "data")
 	server.Pando(t, "backup", "--endpoints", server.Start(t, server.Options{}).Endpoint, file)
 	server.Pando(t, "restore", "--data-dir", dir, file)
-	for range 2 {
+	const restored = "restored from a backup"
+	for _, wantLogged := range []int{1, 0} {
 		s := server.Start(t, server.Options{Dir: dir})
 		u := user{t: t, endpoint: s.Endpoint}
-		u.status("", "restored from a backup  file=")
+		timeline := u.status("", restored+"  file=")
 		u.status("--since 1h", "run `pando history`")
 		must.Succeed(t, s.Stop())
+		logged := strings.Count(s.Log(), restored)
+		if logged != wantLogged || strings.Count(timeline, restored) != 1 {
+			t.Errorf("this start has logged %d restores, want %d. The timeline is:\n%s", logged, wantLogged, timeline)
+		}
 	}
 }
