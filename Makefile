@@ -139,8 +139,9 @@ test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitio
 		go test -tags long -count=1 -timeout 100m -v -run KillPauseRestart ./test/cluster/scenario
 
 .PHONY: test-simulation
-test-simulation: ## 1,000 seeds of raft's simulation, from PANDO_SIMULATION_SEED on, and how often each rule fired
-	@PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} go test -count=1 -vet=off -timeout 0 -v -run 'TestSimulation$$' ./raft | \
+test-simulation: ## 1,000 seeds of raft's simulation, from a fresh seed or PANDO_SIMULATION_SEED on, and how often each rule fired
+	@PANDO_SIMULATION_SEED=$${PANDO_SIMULATION_SEED:-$$((RANDOM * 32768 + RANDOM))} \
+		PANDO_SIMULATION_SEEDS=$${PANDO_SIMULATION_SEEDS:-$(SIMULATION)} go test -count=1 -vet=off -timeout 0 -v -run 'TestSimulation$$' ./raft | \
 		grep -v -e '=== RUN' -e '--- PASS'; exit $${PIPESTATUS[0]}
 
 .PHONY: test-mutants
@@ -155,7 +156,7 @@ test-clients: tested-binary ## programs with real client libraries
 
 # A suite that still lacks something after the installation says so itself.
 # Debian's runc and containerd would replace those of Docker.
-PODMAN = podman netavark aardvark-dns iptables iproute2 curl $(if $(shell command -v runc),,runc)
+PODMAN = podman netavark aardvark-dns iptables iproute2 curl etcd-server etcd-client $(if $(shell command -v runc),,runc)
 .PHONY: test-image test-chart
 test-image: ## the Dockerfile and docker-compose.yml, with podman; needs root
 	-@test/harness/install/packages.sh $(PODMAN) $(if $(shell command -v docker-compose),,docker-compose)

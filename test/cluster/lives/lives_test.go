@@ -4,7 +4,6 @@ package lives
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 )
 
 // plainSeeds run unless a variable asks for others. TestSeedsCover says what they are chosen for.
@@ -36,30 +36,32 @@ var harmlessSeeds = []uint64{
 // ciSeeds add one life each in which members join, are repaired, and are restored from a bucket.
 var ciSeeds = slices.Concat(plainSeeds, []uint64{managedSeed, firstRepairSeed + 1, firstBucketSeed})
 
-// fullSeeds run only with the build tag full.
+// fullSeeds run only with the build tag full, which also adds one fresh seed.
 var fullSeeds = slices.Concat(mixedSeeds, machineSeeds, []uint64{firstBucketSeed + 1}, harmlessSeeds)
 
 // TestLives runs the seeds above, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs lives until the
 // time is up or one fails: the seeds from PANDO_LIVES_SEED on, or else random ones of each kind in turn.
 func TestLives(t *testing.T) {
-	seeds := ciSeeds
-	if need.IsFull() {
-		seeds = slices.Concat(ciSeeds, fullSeeds)
-	}
 	kinds := []uint64{
 		firstBucketSeed, firstHarmlessSeed, firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0,
 	}
-	next := func(i int) uint64 { return kinds[i%len(kinds)] + uint64(rand.Uint32()) }
+	random := seeds.Rand(t)
+	next := func(i int) uint64 { return kinds[i%len(kinds)] + uint64(random.Uint32()) }
+	chosen := ciSeeds
+	if need.IsFull() {
+		fresh := next(random.IntN(len(kinds)))
+		chosen = slices.Concat(ciSeeds, fullSeeds, []uint64{fresh})
+	}
 	if text := os.Getenv("PANDO_LIVES_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
 			t.Fatalf("PANDO_LIVES_SEED: %v", err)
 		}
-		seeds, next = []uint64{seed}, func(i int) uint64 { return seed + uint64(i) }
+		chosen, next = []uint64{seed}, func(i int) uint64 { return seed + uint64(i) }
 	}
 	text := os.Getenv("PANDO_LIVES_TIME")
 	if text == "" {
-		for _, seed := range seeds {
+		for _, seed := range chosen {
 			runSeed(t, seed)
 		}
 		return

@@ -21,7 +21,7 @@ const (
 
 var (
 	ofPrograms = regexp.MustCompile(`^(ETCD|PANDO_|AWS_)`)
-	ofTests    = regexp.MustCompile(`^PANDO_((TEST|LIVES|SIMULATION|BENCH|GREED)_|(CI|KILLS)$)`)
+	ofTests    = regexp.MustCompile(`^PANDO_((TEST|LIVES|SIMULATION|BENCH)_|(CI|KILLS)$)`)
 	ofProxies  = regexp.MustCompile(`(?i)^(https?|all|no|grpc)_proxy$`)
 )
 

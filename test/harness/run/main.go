@@ -1,6 +1,7 @@
 // Run is `go test` for the make targets. Each package is reported as soon as it ends, with its elapsed
 // time and its CPU time. A package of which nothing ran says SKIP instead of ok. A report at the end
-// names the tests that failed and the reasons for skipping others, and counts the tests.
+// names the tests that failed and the reasons for skipping others, and counts the tests. Unless
+// PANDO_TEST_SEED is set, all tests get one fresh seed. The report names the seed.
 //
 //	go run ./test/harness/run -count=1 ./test/data/fault/...
 //
@@ -9,11 +10,13 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"regexp"
@@ -26,11 +29,15 @@ import (
 // reportEnv names the file that collects the reports of several runs.
 const reportEnv = "PANDO_TEST_REPORT"
 
+// seedEnv is the variable that package seeds reads.
+const seedEnv = "PANDO_TEST_SEED"
+
 func main() {
 	if len(os.Args) > 2 && os.Args[1] == timedFlag {
 		os.Exit(timed(os.Args[2:]))
 	}
-	s := &summary{to: os.Stdout, packages: map[string]*pkg{}}
+	seed := cmp.Or(os.Getenv(seedEnv), fmt.Sprint(rand.Uint32()))
+	s := &summary{to: os.Stdout, seed: seed, packages: map[string]*pkg{}}
 	code, err := s.test(os.Args[1:])
 	if err == nil {
 		err = tell(s.report())
@@ -70,7 +77,7 @@ func (s *summary) report() string {
 	for _, name := range s.failed {
 		fmt.Fprintln(&text, "FAILED:", name)
 	}
-	fmt.Fprintf(&text, "%d passed, %d failed, %d skipped\n", s.passed, len(s.failed), len(s.skipped))
+	fmt.Fprintf(&text, "%d passed, %d failed, %d skipped, with %s=%s\n", s.passed, len(s.failed), len(s.skipped), seedEnv, s.seed)
 	return text.String()
 }
 
@@ -88,6 +95,7 @@ func (s *summary) test(args []string) (code int, err error) {
 	}
 	wrapper := `"` + self + `" ` + timedFlag
 	cmd := exec.Command("go", append([]string{"test", "-json", "-exec", wrapper}, args...)...)
+	cmd.Env = append(os.Environ(), seedEnv+"="+s.seed)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -113,6 +121,7 @@ func (s *summary) test(args []string) (code int, err error) {
 // summary turns events into a line for each package, and the output of what failed.
 type summary struct {
 	to       io.Writer
+	seed     string
 	packages map[string]*pkg
 	passed   int
 	failed   []string // tests, and packages that failed outside any test

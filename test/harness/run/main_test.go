@@ -8,7 +8,7 @@ import (
 // A package of which nothing ran says SKIP, one that ran says ok, and of one that failed there is what its failed tests wrote.
 func TestSummary(t *testing.T) {
 	var out strings.Builder
-	s := summary{to: &out, packages: map[string]*pkg{}}
+	s := summary{to: &out, seed: "7", packages: map[string]*pkg{}}
 	for line := range strings.Lines(`{"Action":"output","Package":"p/skipped","Test":"TestA","Output":"    a_test.go:1: left out: needs root (sudo make test-all)\n"}
 {"Action":"skip","Package":"p/skipped","Test":"TestA"}
 {"Action":"pass","Package":"p/skipped","Elapsed":1}
@@ -45,7 +45,7 @@ FAIL	p/bad
 not run:   1  needs root (sudo make test-all)
 FAILED: p/bad TestE
 FAILED: p/hung
-3 passed, 2 failed, 3 skipped
+3 passed, 2 failed, 3 skipped, with PANDO_TEST_SEED=7
 `
 	if got := s.report(); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)

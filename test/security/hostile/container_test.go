@@ -8,10 +8,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -20,6 +18,7 @@ import (
 	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
+	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
@@ -112,17 +111,11 @@ func fillUp(t *testing.T, endpoint string) {
 	}
 }
 
-func greedSeed(t *testing.T) *rand.Rand {
-	seed, _ := strconv.ParseUint(os.Getenv("PANDO_GREED_SEED"), 10, 64)
-	t.Log("PANDO_GREED_SEED", seed)
-	return rand.New(rand.NewPCG(seed, 0))
-}
-
 // TestNoClientEndsAContainer: whatever v2 clients write, the server lives and starts again.
 func TestNoClientEndsAContainer(t *testing.T) {
 	for mib, rounds := range map[int]int{64: 4, 256: 1} {
 		t.Run(fmt.Sprint(mib), func(t *testing.T) {
-			r, o := greedSeed(t), server.Options{Binary: contained(t, mib), Dir: t.TempDir()}
+			r, o := seeds.Rand(t), server.Options{Binary: contained(t, mib), Dir: t.TempDir()}
 			s := server.Start(t, o)
 			server.Put(t, s.Endpoint, "/service/leader", "one")
 			for range rounds {
@@ -143,7 +136,7 @@ func TestNoClientEndsAContainer(t *testing.T) {
 // TestNoClientEndsAClusterOfContainers: that holds for followers too, and for one whose full tree is
 // replaced by a snapshot.
 func TestNoClientEndsAClusterOfContainers(t *testing.T) {
-	r, c := greedSeed(t), cluster.Start(t, cluster.Options{Size: 3, Steady: true, Direct: true, Args: []string{"--memory-limit", "40"}}) // as in 64 MiB
+	r, c := seeds.Rand(t), cluster.Start(t, cluster.Options{Size: 3, Steady: true, Direct: true, Args: []string{"--memory-limit", "40"}}) // as in 64 MiB
 	leader := c.AwaitLeader()
 	for _, m := range c.Without(leader) {
 		m.Kill()
