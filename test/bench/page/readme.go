@@ -31,7 +31,7 @@ func WriteHeadlines(r *record.Record, readme string) error {
 // headlines is the README's table. Each row has the etcd with the best figure.
 func (v *view) headlines() string {
 	head := fmt.Sprintf("on %d cores, without TLS", v.Latest().Machine.Cores)
-	t := newTable(head, "Pando", "etcd", "etcd's version", "which is better")
+	t := newTable(head, "Pando "+v.Versions(), "etcd", "etcd's version", "which is better")
 	for _, r := range headlines {
 		own, etcd := v.of(record.Pando, r), v.bestEtcd(r)
 		if own.Rounds == 0 {

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,6 +31,9 @@ func verdict(share record.Spread) string {
 func (v *view) releases() []string {
 	return slices.DeleteFunc(slices.Clone(v.subjects), func(s string) bool { return !strings.HasPrefix(s, record.Pando+" ") })
 }
+
+// LastRelease names the release that was the last one when the figures were measured, or returns "".
+func (v *view) LastRelease() string { return cmp.Or(v.releases()...) }
 
 // Regressions names the rows that are worse than in the other Pandos that were measured.
 func (v *view) Regressions() string {

@@ -81,7 +81,7 @@ func TestReadmeCallsATieATie(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	contains(t, string(text), "a\n\n| on 2 cores",
+	contains(t, string(text), "a\n\n| on 2 cores, without TLS | Pando 2.0.0 | etcd |",
 		"| v2 GET, 64 clients: requests a second | 300 | 100 | 3.4 | Pando, 3.0 times |\n",
 		"| v2 PUT, 64 clients: requests a second | 50.0 | 100 | 3.4 | etcd, 2.0 times |\n",
 		"| v2 PUT, three members, 64 clients: requests a second | 130 | 100 | 3.4 | a tie |\n",
