@@ -31,7 +31,10 @@ func anchors(page string) map[string]bool {
 
 // TestLinks: what a page links to is in the repository, the heading too.
 func TestLinks(t *testing.T) {
-	pages := []string{"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"}
+	pages := []string{
+		"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md",
+		"test/README.md", "test/clients/README.md", "test/harness/README.md",
+	}
 	err := filepath.WalkDir(filepath.Join(root, "docs"), func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".md" {
 			name, _ := filepath.Rel(root, path)
