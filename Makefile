@@ -165,6 +165,7 @@ test-chart: ## the Helm chart on a Kubernetes of one node; needs root
 	-@test/harness/install/packages.sh $(PODMAN) containernetworking-plugins catatonit openssl age \
 		$(if $(shell command -v containerd),,containerd) && test/harness/install/kubernetes.sh
 	-@test/harness/install/rclone.sh
+	-@test/harness/install/releases.sh
 	@$(LONG) ./test/program/helm ./test/program/chart
 
 .PHONY: conformance conformance-etcd34
