@@ -11,6 +11,7 @@ const (
 	usersPath  = "/v2/auth/users"
 	rolesPath  = "/v2/auth/roles"
 	enablePath = "/v2/auth/enable"
+	selfPath   = "/v2/auth/self"
 )
 
 // Role is a set of rights. A pattern is a key, or the beginning of one with a * behind it.
@@ -66,6 +67,14 @@ type userChange struct {
 	Password string   `json:"password,omitempty"`
 	Grant    []string `json:"grant,omitempty"`
 	Revoke   []string `json:"revoke,omitempty"`
+}
+
+// Self returns the caller's own name and roles, which are empty while authentication is off. Any user
+// may ask. etcd and Pando before 1.8.0 respond with 404.
+func (c *Client) Self(ctx context.Context) (User, error) {
+	var self User
+	err := c.document(ctx, http.MethodGet, selfPath, nil, &self)
+	return self, err
 }
 
 // Users lists the names.

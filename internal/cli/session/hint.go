@@ -41,14 +41,14 @@ func (s *Session) HintAtOtherAPI(ctx context.Context, c *client.Client, at Targe
 		_ = wait()
 	}
 	return func(err *error) {
-		needsLogin := errors.Is(wait(), rpctypes.ErrUserEmpty)
+		refusal := wait()
 		notFound := client.IsCode(*err, client.CodeKeyNotFound)
 		if !notFound && !at.Whole { // a login costs the server a tenth of a second
 			return
 		}
 		briefly, cancel := context.WithTimeout(ctx, hintPatience)
 		defer cancel()
-		if needsLogin && isV2Open(briefly, cfg) { // so a password can only be meant for v3
+		if loginHelps(briefly, cfg, refusal, *err == nil || notFound) {
 			asker = cfg
 			_ = s.startHintAtV3(ctx, asker, at.Key)()
 		}
@@ -56,6 +56,18 @@ func (s *Session) HintAtOtherAPI(ctx context.Context, c *client.Client, at Targe
 			_ = s.startHintAtV3(ctx, asker, at.typed)()
 		}
 	}
+}
+
+// loginHelps reports whether the caller's password should be tried after v3 has refused a request
+// without it. accepted says that v2 has taken the password, so no wrong password is sent there twice.
+func loginHelps(ctx context.Context, cfg client.Config, refusal error, accepted bool) bool {
+	switch {
+	case errors.Is(refusal, rpctypes.ErrUserEmpty):
+		return isV2Open(ctx, cfg) // so a password can only be meant for v3
+	case errors.Is(refusal, rpctypes.ErrPermissionDenied): // v2's passwords may protect a share
+		return accepted && isV2Root(ctx, cfg) && isV3Open(ctx, cfg)
+	}
+	return false
 }
 
 // withoutLogin returns a configuration that sends no password, not even one from a URL.
@@ -70,11 +82,32 @@ func withoutLogin(cfg client.Config) client.Config {
 	return cfg
 }
 
-// IsOpen reports whether both APIs are known to be served without authentication. Only then may a
-// hint use a route that is otherwise for root.
-func IsOpen(ctx context.Context, cfg client.Config) bool {
+// RootClient returns a client with which a hint may use a route that is for root. It returns nil unless
+// the caller is known to be v2's root, or both APIs are known to be served without authentication.
+func (s *Session) RootClient(ctx context.Context, c *client.Client) *client.Client {
+	cfg := c.Config()
+	if s.V3 { // the password may be valid only in v3
+		cfg = withoutLogin(cfg)
+	}
+	if isV2Root(ctx, cfg) {
+		root, _ := client.New(cfg) // isV2Root has used the same configuration
+		return root
+	}
 	_, err := hasOwnV3Keys(ctx, withoutLogin(cfg), keyspace.Root)
-	return !client.IsRefusal(err) && isV2Open(ctx, cfg)
+	if !client.IsRefusal(err) && isV2Open(ctx, c.Config()) {
+		return c
+	}
+	return nil
+}
+
+// isV2Root reports whether the v2 API is known to take the caller for a user with the role root.
+func isV2Root(ctx context.Context, cfg client.Config) bool {
+	c, err := client.New(cfg)
+	if err != nil {
+		return false
+	}
+	self, err := c.Self(ctx)
+	return err == nil && slices.Contains(self.Roles, "root")
 }
 
 // isV2Open reports whether the v2 API is known to be served without authentication.
@@ -163,8 +196,14 @@ func shareOf(ctx context.Context, c *client.Client, key string) (share string) {
 func (s *Session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 	ctx, cancel := context.WithTimeout(ctx, hintPatience)
 	defer cancel()
+	if !isV2Open(ctx, cfg) {
+		cfg = withoutLogin(cfg) // the password may be valid only in v3
+		if !isV2Root(ctx, cfg) {
+			return
+		}
+	}
 	c, err := client.New(cfg)
-	if err != nil || !isV2Open(ctx, cfg) {
+	if err != nil {
 		return
 	}
 	r, err := c.Get(ctx, key, client.GetOptions{NamesOnly: true})

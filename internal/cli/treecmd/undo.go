@@ -152,9 +152,9 @@ func (u *undoing) noteOtherAPI(ctx context.Context, c *client.Client) {
 	if u.s.V3 {
 		api, advice = "v2", "omit"
 	}
-	if !session.IsOpen(ctx, c.Config()) {
+	if root := u.s.RootClient(ctx, c); root == nil {
 		fmt.Fprintf(u.s.Err, "note: for keys of the %s API, %s --v3\n", api, advice)
-	} else if found, _ := undo.HasRecords(ctx, c, o); found { // without a response there is no hint
+	} else if found, _ := undo.HasRecords(ctx, root, o); found { // without a response there is no hint
 		fmt.Fprintf(u.s.Err, "note: the %s API has changes at %s: %s --v3\n", api, u.s.FormatKey(u.dir), advice)
 	}
 }
