@@ -18,7 +18,9 @@ pando/data-dir: {{ .Values.dataDir }}
   {{- $url := get $old "pando/first-peer-url" }}
   {{- $dir := get $old "pando/data-dir" }}
   {{- $replicas := get $old "pando/replicas" | int }}
-  {{- if ne $url (get $new "pando/first-peer-url") }}
+  {{- if not $url }}
+    {{- fail (printf "the StatefulSet %s is not this chart's. To move from Bitnami's chart, see docs/reference/containers.md" .metadata.name) }}
+  {{- else if ne $url (get $new "pando/first-peer-url") }}
     {{- fail (printf "the members know each other by URLs such as %s, so TLS and clusterDomain have to stay as they are. To change them, install another release and restore a backup there (docs/reference/helm.md)" $url) }}
   {{- else if ne $dir $.Values.dataDir }}
     {{- fail (printf "the data is in %s, so dataDir has to stay that. Only a restore changes it (docs/reference/helm.md)" $dir) }}
