@@ -45,6 +45,13 @@ func useNode(t *testing.T) {
 		if t.Failed() {
 			t.Log(sh.Try("kubectl get pods,pvc -o wide; kubectl events | tail -20; kubectl logs --prefix --tail 60 -l app.kubernetes.io/name"))
 		}
-		sh.Must(t, "helm uninstall pando --ignore-not-found; kubectl delete --all statefulsets,pods,pvc,secrets")
+		sh.Must(t, "helm uninstall pando etcd --ignore-not-found; kubectl delete --all statefulsets,pods,pvc,secrets")
 	})
+}
+
+// importImage is containers.Import for the node.
+func importImage(t *testing.T, image string, programs map[string]string, changes ...string) {
+	t.Helper()
+	sh.Import(t, image, programs, changes...)
+	sh.Must(t, "podman save --quiet "+image+" | ctr --namespace k8s.io images import -")
 }

@@ -81,14 +81,18 @@ func TestFiveReplicasUpgradeWithoutOne(t *testing.T) {
 }
 
 func TestUpgradeFromTheLastRelease(t *testing.T) {
-	binary, old := server.Release(t, "1.2.0"), t.TempDir()
-	sh.Must(t, "git --git-dir .git archive 413639d:packaging/helm/pando | tar -xC "+old)
+	last := server.Releases[len(server.Releases)-1]
+	upgradeFrom(t, last.Version, last.Commit)
+}
+
+func TestUpgradeFromRelease12(t *testing.T) { upgradeFrom(t, "1.2.0", "413639d") }
+
+func upgradeFrom(t *testing.T, version, commit string) {
+	binary, old := server.Release(t, version), t.TempDir()
+	sh.Must(t, "git --git-dir .git archive "+commit+":packaging/helm/pando | tar -xC "+old)
 	useNode(t)
-	sh.Must(t, `mkdir -p image/bin; cd image; cp `+binary+` pando; ln -s /pando bin/etcdctl
-		for library in $(ldd pando | grep -o '/\S*'); do cp --parents $library .; done
-		tar -c . | podman import --quiet --change 'ENTRYPOINT ["/pando"]' --change 'ENV PATH=/bin' - localhost/pando:1.2.0
-		podman save --quiet localhost/pando:1.2.0 | ctr --namespace k8s.io images import -
-		ctr --namespace k8s.io images tag --force localhost/pando:{test,`+config.Version+`}`)
+	importImage(t, "localhost/pando:"+version, map[string]string{"pando": binary, "etcdctl": binary}, `ENTRYPOINT ["pando"]`)
+	sh.Must(t, "ctr --namespace k8s.io images tag --force localhost/pando:{test,"+config.Version+"}")
 	r := installChart(t, " pando "+old+" --set image.repository=localhost/pando ", 3, false)
 	members := r.awaitWhole(3)
 

@@ -57,7 +57,7 @@ func podOf(t *testing.T, manifests string) pod {
 }
 
 // With --reuse-values, the defaults of the installed release replace the chart's.
-func TestDefaultsOfTheLastReleaseSuffice(t *testing.T) {
+func TestDefaultsOfRelease12Suffice(t *testing.T) {
 	reused := t.TempDir()
 	const script = `cp -rL "$0"/. "$1" && cp testdata/defaults-1.2.0.yaml "$1"/values.yaml`
 	must.Run(t, "sh", "-c", script, chart, reused)
