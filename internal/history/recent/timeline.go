@@ -26,7 +26,12 @@ func Sort(entries []Entry) {
 func Lines(entries []Entry) []Entry {
 	lines := []Entry{}
 	for _, e := range withoutEchoes(entries) {
-		for i := len(lines) - 1; i >= 0 && e.Last.Sub(lines[i].Last) <= moment; i-- {
+		if e.Clients || e.isStop() { // only one member sees such an event
+			lines = append(lines, e)
+			continue
+		}
+		earliest := e.Last.Add(-moment)
+		for i := len(lines) - 1; i >= 0 && !lines[i].Last.Before(earliest); i-- {
 			if e.sameEvent(&lines[i]) {
 				e.Member = joinMembers(e.Member, lines[i].Member)
 				lines = slices.Delete(lines, i, i+1)
@@ -39,7 +44,7 @@ func Lines(entries []Entry) []Entry {
 
 func (e *Entry) sameEvent(other *Entry) bool {
 	equal := e.Message == other.Message && e.Details == other.Details && e.Count == other.Count
-	return equal && !e.Clients && !e.isStop() && e.First.Sub(other.First).Abs() <= moment
+	return equal && e.First.Sub(other.First).Abs() <= moment
 }
 
 func (e *Entry) isStart() bool { return e.Routine && strings.HasPrefix(e.Message, "starting Pando") }
