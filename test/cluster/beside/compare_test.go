@@ -30,6 +30,7 @@ func TestComparisonUnderLoad(t *testing.T) {
 		"3.2": func(t *testing.T) string { return need.OldEtcd(t, "3.2") },
 		"3.3": func(t *testing.T) string { return need.OldEtcd(t, "3.3") },
 		"3.4": func(t *testing.T) string { return findEtcd(t).Path },
+		"3.5": func(t *testing.T) string { return need.Etcd35(t) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Binary: cluster.At(t, find(t))})
