@@ -30,7 +30,7 @@ var rooms = map[string]map[string][]string{
 		"etcdctl3": {"localmember", "tlsvars"},
 		"keyfile":  {"spill"},
 		"keyspace": {"spill", "v3conn"},
-		"migrate":  {"v3conn"},
+		"migrate":  {"keyspace", "v3conn"},
 		"survey":   {"v3conn"},
 		"undo":     {"keyspace"},
 		"v3file":   {"keyfile", "keyspace"},
