@@ -151,16 +151,16 @@ func endIn(m *raftpb.Message) logEnd { return logEnd{m.GetLogTerm(), m.GetIndex(
 
 // rollbackCheck is what a cautious member knows of the other logs.
 type rollbackCheck struct {
-	ends  map[uint64]logEnd
-	best  logEnd // the longest log of a candidate, which a rolled-back log may not list as a voter
-	ticks uint64 // since the first answer
+	ends       map[uint64]logEnd
+	candidates map[uint64]logEnd // which a rolled-back log may not list as voters
+	ticks      uint64            // since the first answer
 }
 
 func newRollbackCheck(v *view) *rollbackCheck {
 	if !v.cfg.Cautious || v.storage.end().index == 0 {
 		return nil
 	}
-	return &rollbackCheck{ends: map[uint64]logEnd{}}
+	return &rollbackCheck{ends: map[uint64]logEnd{}, candidates: map[uint64]logEnd{}}
 }
 
 // allows reports whether a candidate with that log may be elected. A nil rollbackCheck allows all.
@@ -168,7 +168,12 @@ func (c *rollbackCheck) allows(candidate logEnd, voters []uint64, v *liveness) b
 	if c == nil {
 		return true
 	}
-	return candidate.compare(c.best) >= 0 && !slices.ContainsFunc(voters, func(id uint64) bool {
+	for _, end := range c.candidates {
+		if end.compare(candidate) > 0 {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(voters, func(id uint64) bool {
 		end, known := c.ends[id]
 		longer := end.compare(candidate) > 0
 		return longer || !known && id != v.self && c.ticks < silentPatience*v.timeout
@@ -207,11 +212,17 @@ func (g *logChecks) tellLogEnd(to uint64, answers bool) {
 	})
 }
 
-// hear is called for each message from another member.
+// hear is called for each message from another member. Only a candidate's latest report of its log
+// counts, because the candidate may have lost entries since it asked for a vote.
 func (g *logChecks) hear(m *raftpb.Message) {
+	c := g.rollbackCheck
+	if c == nil {
+		return
+	}
+	_, campaigned := c.candidates[m.GetFrom()]
 	campaigns := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
-	if c := g.rollbackCheck; c != nil && campaigns && endIn(m).compare(c.best) > 0 {
-		c.best = endIn(m)
+	if campaigns || (campaigned && tellsLogEnd(m)) {
+		c.candidates[m.GetFrom()] = endIn(m)
 	}
 }
 

@@ -110,6 +110,29 @@ func TestHeartbeatEndsAStormOfProbes(t *testing.T) {
 	}
 }
 
+// A request for a vote may outlive the log that it describes. If the others waited for that log,
+// they would give up in the end, and could then elect the shortest log.
+func TestNobodyWaitsForALogThatItsCandidateHasLost(t *testing.T) {
+	s, _, lost := calmCluster(t, func(p *simPlan) { p.cautious = true })
+	end := lost.node.loop.storage.end()
+	for _, m := range s.members {
+		m.crash(true)
+	}
+	for _, m := range s.members {
+		m.start()
+		if m != lost {
+			m.deliver(&raftpb.Message{
+				Type: raftpb.MsgPreVote.Enum(), From: &lost.id, To: &m.id, Term: new(end.term + 1),
+				LogTerm: &end.term, Index: new(end.index + 1), RejectHint: new(takesRestricted),
+			})
+		}
+	}
+	s.within(4*time.Second, "an election", func() bool { return s.leader() != nil })
+	if s.check.violation != "" {
+		t.Error(s.check.violation)
+	}
+}
+
 // A limit that docs/dev/raft.md states. A leader is rolled back while the only other holder of its
 // write is away, and its term is used again. The returning holder takes its entry for the new one,
 // because the leader's probe compares only index and term.

@@ -348,7 +348,7 @@ func TestCautiousMemberHeedsACandidateThatItDoesNotList(t *testing.T) {
 	play(t, 3, func(s *simulation, m []*simMember) {
 		checks := &m[1].node.loop.logChecks
 		end := checks.storage.end()
-		checks.rollbackCheck = &rollbackCheck{ends: map[uint64]logEnd{m[0].id: end, m[2].id: end}}
+		checks.rollbackCheck = &rollbackCheck{ends: map[uint64]logEnd{m[0].id: end, m[2].id: end}, candidates: map[uint64]logEnd{}}
 		ask := func(from, index uint64) (withheld bool) {
 			request := voteRequest(from, m[1].id, end.term+1)
 			request.LogTerm, request.Index = &end.term, &index
