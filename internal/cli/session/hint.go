@@ -232,6 +232,8 @@ func (s *Session) hintAtOpenAPI(ctx context.Context, cfg client.Config, failed *
 // hintAtOpenKeys is for `etcdctl auth enable`, which means v3 in etcd's own client. It looks for v3
 // keys before the command, because afterwards a shared directory would make the server refuse.
 func (s *Session) hintAtOpenKeys(ctx context.Context, cfg client.Config) (finish func(*error)) {
+	resume := s.limit.pause() // a silent v3 API must not fail the command
+	defer resume()
 	cfg = withoutLogin(cfg)
 	cfg.Trace = nil
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)

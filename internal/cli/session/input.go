@@ -22,18 +22,24 @@ type timeLimit struct {
 	end   time.Time
 }
 
+// pause stops the clock until resume is called.
+func (l *timeLimit) pause() (resume func()) {
+	if l.timer == nil {
+		return func() {}
+	}
+	l.timer.Stop()
+	left := time.Until(l.end)
+	return func() {
+		l.end = time.Now().Add(left)
+		l.timer.Reset(left)
+	}
+}
+
 // AwaitInput returns the result of read, unless a signal comes first. A read cannot be interrupted,
 // so after a signal its goroutine ends with the process.
 func AwaitInput[T any](s *Session, read func() (T, error)) (T, error) {
-	limit := &s.limit
-	if limit.timer != nil {
-		limit.timer.Stop()
-		left := time.Until(limit.end)
-		defer func() {
-			limit.end = time.Now().Add(left)
-			limit.timer.Reset(left)
-		}()
-	}
+	resume := s.limit.pause()
+	defer resume()
 	var input, none T
 	done := make(chan error, 1)
 	go func() {
@@ -44,8 +50,8 @@ func AwaitInput[T any](s *Session, read func() (T, error)) (T, error) {
 	select {
 	case err := <-done:
 		return input, err
-	case <-limit.ctx.Done():
-		return none, context.Cause(limit.ctx)
+	case <-s.limit.ctx.Done():
+		return none, context.Cause(s.limit.ctx)
 	}
 }
 
