@@ -25,12 +25,13 @@ import (
 // move is the state of a live move, as the commands print it.
 type move struct {
 	client.Migration
-	V2           *migrate.Comparison `json:"v2Keys,omitempty"` // nil if no member runs etcd
+	V2           *migrate.Comparison `json:"v2Keys,omitempty"` // nil if no member may run etcd
 	justFinished bool
 }
 
 func (m move) differs() bool { return m.V2 != nil && len(m.V2.Differences) > 0 }
 
+func isSilent(m client.MigrationMember) bool { return m.Program == "" }
 func runsEtcd(m client.MigrationMember) bool { return m.Program == "etcd" }
 
 // MigrateStatus prints how far a live move from etcd has come, and compares the members' v2 keys.
@@ -41,7 +42,7 @@ func MigrateStatus(*flags.Set) session.Action {
 			return err
 		}
 		m := move{Migration: state}
-		if slices.ContainsFunc(state.Members, runsEtcd) {
+		if slices.ContainsFunc(state.Members, runsEtcd) || (state.BesideEtcd && slices.ContainsFunc(state.Members, isSilent)) {
 			m.V2 = new(compareV2(ctx, s, c, state))
 		}
 		if ctx.Err() != nil && !errors.Is(context.Cause(ctx), session.ErrTotalTimeout) {
@@ -131,7 +132,7 @@ func compareV2(ctx context.Context, s *session.Session, c *client.Client, state 
 		switch {
 		case unlisted != nil:
 			source.Err = unlisted
-		case m.Program == "" || i < 0:
+		case isSilent(m) || i < 0:
 			source.Err = errors.New("no answer")
 		case m.Refused != "":
 			source.Err = errors.New("this etcd is kept out")

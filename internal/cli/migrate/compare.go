@@ -57,39 +57,38 @@ type Unread struct {
 // When ctx ends, the remaining members count as unread.
 func Compare(ctx context.Context, sources []Source) Comparison {
 	c := circle{result: Comparison{Compared: []string{}, Differences: []Difference{}, Unread: []Unread{}}}
-	var read []Source
-	for _, s := range sources {
-		if s.Etcd && c.visit(ctx, s) {
-			read = append(read, s)
+	etcds := slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return !s.Etcd })
+	others := slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.Etcd })
+	// The etcds come first. If they all refuse, a request to a Pando would only leave a warning there.
+	read := c.visit(ctx, etcds...)
+	if len(read) == 0 {
+		for _, s := range others {
+			c.skip(s, cmp.Or(s.Err, errNoEtcd))
 		}
+		return c.result
 	}
-	for _, s := range sources {
-		if len(read) == 0 { // what etcd has refused would only leave a warning at each Pando
-			s.Err = cmp.Or(s.Err, errNoEtcd)
+	read = append(read, c.visit(ctx, others...)...)
+	for len(read) > 1 {
+		again := c.visit(ctx, read[0])
+		if len(again) > 0 {
+			break
 		}
-		if !s.Etcd && c.visit(ctx, s) {
-			read = append(read, s)
-		}
+		read = read[1:] // the next member closes the circle instead
 	}
-	for len(read) > 1 && !c.visit(ctx, read[0]) {
-		read = read[1:]
-	}
-	switch len(read) {
-	case 0:
-	case 1:
+	if len(read) == 1 {
 		c.skip(read[0], cmp.Or(context.Cause(ctx), errAlone))
-	default:
-		for _, s := range read {
-			c.result.Compared = append(c.result.Compared, s.Name)
-		}
-		slices.Sort(c.result.Compared)
-		c.result.Nodes = slices.Min(c.counts)
+		return c.result
 	}
+	for _, s := range read {
+		c.result.Compared = append(c.result.Compared, s.Name)
+	}
+	slices.Sort(c.result.Compared)
+	c.result.Nodes = slices.Min(c.counts)
 	return c.result
 }
 
 var (
-	errNoEtcd   = errors.New("no etcd member could be read")
+	errNoEtcd   = errors.New("there is no listing of etcd to compare them with")
 	errAlone    = errors.New("no other member could be read")
 	errWentBack = errors.New("the member has restarted, or its URL leads to several members")
 )
@@ -108,16 +107,20 @@ type listing struct {
 	hashes []uint64 // sorted
 }
 
-// visit compares a member with the previous member. It reports whether the member could be read.
-func (c *circle) visit(ctx context.Context, s Source) bool {
-	keys, err := s.list(ctx)
-	if err == nil {
-		err = c.add(s.Name, keys)
+// visit compares each member with the previous member. It returns the members that could be read.
+func (c *circle) visit(ctx context.Context, sources ...Source) (read []Source) {
+	for _, s := range sources {
+		keys, err := s.list(ctx)
+		if err == nil {
+			err = c.add(s.Name, keys)
+		}
+		if err != nil {
+			c.skip(s, cmp.Or(s.Err, context.Cause(ctx), err))
+			continue
+		}
+		read = append(read, s)
 	}
-	if err != nil {
-		c.skip(s, cmp.Or(s.Err, context.Cause(ctx), err))
-	}
-	return err == nil
+	return read
 }
 
 // add compares a member's keys with the previous listing, and makes them the previous listing.

@@ -118,7 +118,7 @@ func TestUnreadMembersNeverAgree(t *testing.T) {
 		unread   string
 	}{
 		"a refusal":              {2, protected, "a and c", "{b listing all keys needs the password"},
-		"a refusal by etcd":      {1, protected, "", "{c no etcd member could be read}"},
+		"a refusal by etcd":      {1, protected, "", "{c there is no listing of etcd"},
 		"a restart":              {3, outdated, "a and b", "{c the member has restarted"},
 		"the second visit fails": {4, outdated, "b and c", "{a the member has restarted"},
 		"too many keys":          {3, nil, "", "{b late}"},

@@ -40,6 +40,7 @@ func TestJudge(t *testing.T) {
 		"3.3 with keys":      {Facts{ClusterVersion: "3.3.0", V3Keys: true}, Stopped, "has v3 keys"},
 		"3.3 with leases":    {Facts{ClusterVersion: "3.3.0", V3Leases: true}, Stopped, "has leases"},
 		"3.2's leases":       {Facts{Running: true, ClusterVersion: "3.2.0", LeasesUnknown: true}, Live, "add --data-dir"},
+		"3.3's directory":    {Facts{ClusterVersion: "3.3.0"}, Live, ""},
 		"3.2's directory":    {Facts{ClusterVersion: "3.2.0"}, Live, "at least etcd 3.2.10"},
 		"3.4 with keys":      {Facts{Running: true, ClusterVersion: "3.4.0", V3Keys: true}, Live, ""},
 		"all are silent":     {running("3.4.0", true, "", "", ""), Unknown, "could not ask m, m and m"},

@@ -70,7 +70,9 @@ func TestCommands(t *testing.T) {
 	if kept, _ := filepath.Glob(filepath.Join(a.Dir, "member.before-pando*")); len(kept) != 2 {
 		t.Errorf("kept: %v", kept)
 	}
-	g.exchange(b, g.pando)
+	b.Stop()
+	run(t, 0, "migrate status"+all, "m1 were not compared: no answer")
+	start(b, g.pando)
 	run(t, 0, "migrate status"+all, "All members run Pando")
 	run(t, 0, "migrate finish"+all, "has finished the move")
 	run(t, 0, "migrate finish"+all, "Any earlier move is finished")

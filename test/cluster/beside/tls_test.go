@@ -71,7 +71,7 @@ func TestMutualTLS(t *testing.T) {
 	g.keepsLeases(b)
 	all := " --endpoints " + a.Endpoint + "," + b.Endpoint + flags
 	run(t, 0, "migrate status"+all, "pando 1.", "etcd 3.", "last agreed", "not compared: the v2 API is off")
-	if strings.Contains(b.Log(), "/v2/keys") {
+	if strings.Contains(b.Log(), "the v2 API is off;") {
 		t.Error("the status has left a warning of a v2 client")
 	}
 
