@@ -54,6 +54,9 @@ func (p *parts) open(ctx context.Context) error {
 	}
 	m.Open()
 
+	if err := p.migration.MayBegin(ctx); err != nil { // the first etcd may connect only now
+		return err
+	}
 	record.Publish(ctx)
 	loop := housekeeping.Loop{Member: m, Clock: p.clock, Record: record, Versions: p.gate, Duties: duties}
 	loop.Run(ctx, func() { p.options.Settled(p.ports.ClientURLs(), fresh && !repaired) })

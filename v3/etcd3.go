@@ -53,7 +53,8 @@ func (p *proposer) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) 
 	}
 	move, ok := p.options.Etcd3.(ability.LiveMover)
 	if ok && move.Migrating() && compat.IsOldEtcd(p.etcd3()) && !cleansUp(r) {
-		return v3db.NotBesideEtcd("during a live move from etcd 3.2 or 3.3, the v3 API is read-only until `pando migrate finish`")
+		return v3db.NotBesideEtcd("during a live move from etcd 3.2 or 3.3, the v3 API is read-only, " +
+			"and has no logins, until `pando migrate finish`")
 	}
 	if r.AuthEnable != nil {
 		if err := p.options.Etcd3.RightsDiffer(); err != nil {

@@ -210,7 +210,7 @@ func (e *Etcd3) refusal(m store.Member, p Program) error {
 	case !v.V3 && e.Version() != "" && !e.o.Cluster.Heard():
 		return errors.New("this member lacks etcd's database, member/snap/db: remove the member, and add it again")
 	case compat.IsOldEtcd(p.Server) && !e.o.Cluster.Migrating() && e.o.Member.Record().Started():
-		return useOf(e.o.Member.Database()).Refusal() // a new member catches up first: see MayBegin
+		return whyNotLive(e.o.Member) // a new member catches up first: see MayBegin
 	}
 	return nil
 }

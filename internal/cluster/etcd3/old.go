@@ -2,9 +2,13 @@ package etcd3
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
+	"pando/internal/compat"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 )
 
 // V3Use is how a cluster uses the v3 API. etcd 3.2 and 3.3 apply some v3 entries differently from
@@ -28,9 +32,18 @@ func (u V3Use) Refusal() error {
 		"stop all members, and start Pando on each", use)
 }
 
-// useOf returns the V3Use of a running member's database.
-func useOf(db *v3db.Database) V3Use {
-	return V3Use{Keys: db.HasKeys(), Leases: db.Usage().Leases > 0, Auth: db.Users().Enabled()}
+var errStoppedMove = errors.New("a stopped move is under way, and etcd 3.2 and 3.3 may misread " +
+	"the v3 writes of its Pando members: start Pando on every member")
+
+// whyNotLive is V3Use.Refusal for a running member whose cluster has no flag. If Pando has served in
+// that cluster, deleted keys count too, because etcd would replay Pando's writes.
+func whyNotLive(m Member) error {
+	db := m.Database()
+	err := V3Use{Keys: db.HasKeys(), Leases: db.Usage().Leases > 0, Auth: db.Users().Enabled()}.Refusal()
+	if err == nil && db.IsUsed() && compat.Published(m.View()).HasPando() {
+		return errStoppedMove
+	}
+	return err
 }
 
 // storedUse returns the V3Use of a database that no server has open. A file that cannot be read is
@@ -41,17 +54,20 @@ func storedUse(database string) V3Use {
 	return V3Use{Keys: keys, Leases: found.Leases > 0, Auth: found.AuthEnabled}
 }
 
-// MayBegin says why this member must not write the flag beside etcd 3.2 or 3.3. It catches up first,
-// because the survey saw no data of a new member, and old data of a member that was down.
+// MayBegin says why this member must not begin a move from an etcd 3.2 or 3.3 that it has heard. It
+// comes before the member publishes its record, and waits for a quorum as that write would. The member
+// has to catch up first, because it may have approved the etcd by old data, or without any data.
 func (g *Migration) MayBegin(ctx context.Context) error {
-	if !g.cluster.BesideOldEtcd() || g.m.View().MarkedBesideEtcd3() {
+	undecided := func() bool { return g.cluster.BesideOldEtcd() && !g.m.View().MarkedBesideEtcd3() }
+	for undecided() && g.m.ReadBarrier(ctx) != nil {
+		if !wait.Sleep(ctx, 100*time.Millisecond) {
+			return nil
+		}
+	}
+	if !undecided() || !g.cluster.Heard() {
 		return nil
 	}
-	err := g.m.ReadBarrier(ctx)
-	if err != nil || g.m.View().MarkedBesideEtcd3() { // without a quorum, the survey's finding stands
-		return nil
-	}
-	if err := useOf(g.m.Database()).Refusal(); err != nil {
+	if err := whyNotLive(g.m); err != nil {
 		return fmt.Errorf("%w. Until then, start etcd in this member's place", err)
 	}
 	return nil

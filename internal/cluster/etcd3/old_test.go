@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/compat"
 	"pando/internal/datadir"
 	"pando/store"
 	"pando/test/harness/fixtures"
@@ -32,6 +33,14 @@ func beside(t *testing.T, m *inprocess.Member, programs ...Program) (e *Etcd3, o
 	return New(Options{Cluster: m.Compat, Member: m, Client: hosts.Client(), Logger: m.Log}), others
 }
 
+// withDatabase returns a member of a cluster of version 3.3, whose v3 database is empty.
+func withDatabase(t *testing.T) *inprocess.Member {
+	m := inprocess.Serving(t)
+	_, err := m.Do(t.Context(), store.Command{Method: store.MethodPut, Path: "/0/version", Val: "3.3.0", OpensV3: true})
+	inprocess.Must(t, err)
+	return m
+}
+
 // expect requires an error with a text, or no error if the text is empty.
 func expect(t *testing.T, what string, err error, text string) {
 	t.Helper()
@@ -41,11 +50,10 @@ func expect(t *testing.T, what string, err error, text string) {
 }
 
 func TestSurveyBesideOldEtcd(t *testing.T) {
-	m := inprocess.Start(t)
-	database := func(archive, dir string) string {
-		return datadir.InMember(fixtures.Unpack(t, archive)+dir, datadir.Snap, datadir.Database)
-	}
-	used, unused := database("etcd-3.3.15-both.tar.gz", "/data"), database("etcd-3.4.23-v2-datadir.tar.gz", "/snap")
+	m := withDatabase(t)
+	inprocess.Must(t, m.Close())
+	unused := datadir.InMember(m.Config.DataDir, datadir.Snap, datadir.Database)
+	used := datadir.InMember(fixtures.Unpack(t, "etcd-3.3.15-both.tar.gz")+"/data", datadir.Snap, datadir.Database)
 	moving := Program{Server: "3.3.0", Cluster: "3.3.0", Pando: "1.9.0", Migrating: true}
 	stopped := Program{Server: "3.3.0", Cluster: "3.3.0", Pando: "1.9.0"}
 	for name, c := range map[string]struct {
@@ -68,10 +76,9 @@ func TestSurveyBesideOldEtcd(t *testing.T) {
 
 // TestNoMoveFromOldEtcdBeginsWhileV3IsInUse covers an etcd that connects late, and a Pando that has caught up.
 func TestNoMoveFromOldEtcdBeginsWhileV3IsInUse(t *testing.T) {
-	m, ctx := inprocess.Serving(t), t.Context()
-	_, err := m.Do(ctx, store.Command{Method: store.MethodPut, Path: "/0/version", Val: "3.3.0", OpensV3: true})
-	inprocess.Must(t, err)
+	m, ctx := withDatabase(t), t.Context()
 	m.Add(2)
+	m.Publish(inprocess.First, store.LevelEtcd)
 	m.Publish(2, store.LevelEtcd)
 	e, _ := beside(t, m, etcd33)
 	g := NewMigration(e, m)
@@ -83,6 +90,10 @@ func TestNoMoveFromOldEtcdBeginsWhileV3IsInUse(t *testing.T) {
 		inprocess.Must(t, err)
 		m.Compat.TrustLog()
 		expect(t, "a late etcd", e.Admit(ctx, 2, etcd33.Server), refusal)
+		if refusal != "" {
+			expect(t, "a stopped move", g.MayBegin(ctx), "")
+		}
+		m.Compat.Hear(etcd33.Server)
 		expect(t, "the beginning", g.MayBegin(ctx), refusal)
 	}
 	put := &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k")}}
@@ -90,6 +101,8 @@ func TestNoMoveFromOldEtcdBeginsWhileV3IsInUse(t *testing.T) {
 	after(&pb.InternalRaftRequest{DeleteRange: &pb.DeleteRangeRequest{Key: []byte("k")}}, "")
 	after(&pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 1, TTL: 600}}, "has leases")
 	after(&pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: 1}}, "")
+	m.Publish(inprocess.First, compat.Own)
+	after(&pb.InternalRaftRequest{Txn: &pb.TxnRequest{}}, "a stopped move is under way")
 	g.SetFlag(ctx)
 	after(put, "")
 	inprocess.Must(t, g.Compare(ctx))

@@ -43,7 +43,8 @@ var (
 	// After such a change, etcd 3.4 and early 3.5 forget that a member is a learner.
 	errLearnerURLs = outcome.New(outcome.Conflict, "while etcd is a member, a learner's peer URLs cannot change: remove it, and add it again")
 	// These versions panic over the entry that adds a learner.
-	errOldEtcdLearner = outcome.New(outcome.Conflict, "etcd 3.2 or 3.3 may be a member, and has no learners. See `pando migrate status`")
+	errOldEtcdLearner = outcome.New(outcome.Conflict, "etcd 3.2 or 3.3 may be a member, and has no learners. "+
+		"Start Pando on all members, remove those that are gone, and run `pando migrate finish`")
 )
 
 // knownByStatus are the kinds that have a status of their own. All others are sent as 409.

@@ -95,7 +95,8 @@ func (g *Gate) OpenForShares(ctx context.Context) error {
 		return outcome.New(outcome.NotCapable, "the v3 API is switched off here, by --enable-v3=false")
 	}
 	if g.m.Compat.Etcd3() != "" {
-		return notCapable("etcd 3 may be a member, and it knows no shares. See `pando migrate status`")
+		return notCapable("etcd 3 may be a member, and it knows no shares. See `pando migrate status`, " +
+			"and remove the members that are gone")
 	}
 	if err := g.OpenV3(ctx); errors.Is(err, auth.ErrDenied) {
 		return err

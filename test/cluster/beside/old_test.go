@@ -172,6 +172,31 @@ func TestOldEtcdWithV3MovesStopped(t *testing.T) {
 	})
 }
 
+// TestPandoStartsBeforeOldEtcd: the member was down, and finds no etcd at its start.
+func TestPandoStartsBeforeOldEtcd(t *testing.T) {
+	t.Parallel()
+	for _, usesV3 := range []bool{true, false} {
+		g := startOld(t, "3.3", cluster.Options{Size: 3})
+		a, b := g.Members()[0], g.Members()[1]
+		g.put(a, "tried", "once")
+		_, err := g.at(a).Delete(g.ctx, "tried")
+		must.Succeed(t, err)
+		a.Stop()
+		if usesV3 {
+			g.put(b, "k", "1")
+		}
+		g.KillAll()
+		launch(a, g.pando)
+		g.awaitPage(a.Endpoint+"/v2/keys/", http.StatusOK, "")
+		b.Launch()
+		if usesV3 {
+			a.Process().Exits(t, 1, "has v3 keys")
+		} else {
+			a.AwaitLog("etcd 3.3 runs in this cluster")
+		}
+	}
+}
+
 // TestV3AtAnOldEtcdDuringTheMove: keys do not hold the move up, and passwords leave a way to finish it.
 func TestV3AtAnOldEtcdDuringTheMove(t *testing.T) {
 	withOld(t, cluster.Options{Size: 3}, func(t *testing.T, g *rig) {
