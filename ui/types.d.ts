@@ -133,7 +133,6 @@ interface Api {
   word: string;
   newKeyHelp: string;
   session: Session;
-  codes: typeof import('./page/api.js').codes;
   names: Names;
   Tree: new (roots: Root[], changed: () => void) => Tree;
   loginOf(name: string, password: string): Promise<Login>;
@@ -144,7 +143,7 @@ interface Api {
   find(dir: string, text: string, options: { most: number; values?: boolean; hidden?: boolean }): AsyncGenerator<Brief[]>;
   contents(dir: string, options: { from: string; limit: number; hidden?: boolean; known: Brief[] }): Promise<Contents>;
   count(dir: string): Promise<Counted>;
-  watch(options: { tree: Tree; signal: AbortSignal; begun(): void }): AsyncGenerator<Told>;
+  watch(options: { tree: Tree; resumed: boolean; signal: AbortSignal; begun(): void }): AsyncGenerator<Told>;
   write(key: string, value: string | Uint8Array, conditions: Conditions, ttl: TTL, signal: Wanted): Promise<KeyNode>;
   setTTL(node: Decoded, ttl: string, signal: Wanted): Promise<KeyNode>;
   rename(node: Decoded, to: string, signal: Wanted): Promise<void>;

@@ -1,17 +1,14 @@
-import { html, useEffect, useState } from 'preact';
+import { html } from 'preact';
 import { holder } from './api.js';
 import { Find } from './find.js';
+import { useCurrent } from './live.js';
 import { problems } from './problems.js';
 
 /** @type {Record<string, string>} */
 const states = { live: 'live', lost: 'not live, trying again' };
 
 // useHolder returns the name in the browser's certificate, or ''.
-export function useHolder() {
-  const [name, setName] = useState('');
-  useEffect(() => { holder().then(setName, () => {}); }, []);
-  return name;
-}
+export const useHolder = () => useCurrent({ read: holder }, []).answer ?? '';
 
 // Header is the line above everything.
 /** @param {{api: Api, at: Place, cluster: Cluster, live: string, canWrite: boolean, signIn(): void}} props */

@@ -25,14 +25,11 @@ export function KeyView({ api, tree, name, size, canWrite, denied, gone, goUp, s
   const failed = (error) => (error.denied ? denied(error) : e.set({ note: error.message }));
 
   useLayoutEffect(() => e.enter(() => render((n) => n + 1), denied), []);
-  // An event brings the new value, so only missed events need another read.
-  const { error } = useCurrent({ read: async () => large || e.read(), concerns: () => false, denied }, [tree, large]);
+  // An event brings the new value, so it needs no read. But the watch does not tell of hidden keys.
+  const pause = e.doubts.size && name.includes('/_') ? doubtPause : Infinity;
+  const source = { read: async () => large || e.read(), concerns: () => false, pause: () => pause, denied };
+  const { error } = useCurrent(source, [tree, large, pause]);
   useEffect(() => { if (e.saves) saved(); }, [e.saves]);
-  useEffect(() => { // the watch does not tell of hidden keys
-    if (!e.doubts.size || !name.includes('/_')) return undefined;
-    const timer = setInterval(() => document.hidden || e.again(), doubtPause);
-    return () => clearInterval(timer);
-  }, [e.doubts.size]);
 
   async function save() {
     const { bytes } = await api.read(name);
@@ -93,7 +90,7 @@ function Facts({ edit }) {
   return html`
     <p class="dim">
       ${node.expiration && !gone && html`<strong class="ttl" title="Saving keeps this time.">expires in ${duration(left(node, at))}</strong> · `}
-      ${node.lease && !gone && html`<${edit.api.Lease} id=${node.lease} edit=${edit} /> · `}
+      ${node.lease && !gone && html`<${edit.api.Lease} key=${node.lease} id=${node.lease} edit=${edit} /> · `}
       ${sizeOf(node.bytes.length)} · changed at ${edit.api.word} ${node.modifiedIndex}, created at ${node.createdIndex}
       ${verdict && html` · <span class=${verdict.wrong ? 'bad' : ''}>${verdict.text}</span>`}
       ${edit.indented && verdict && ', shown indented'}

@@ -38,7 +38,7 @@ export function useCurrent({ read, concerns, pause, retry = 2000, denied }, inpu
       if (abort.signal.aborted) return;
       const { answer, error } = last;
       const now = performance.now();
-      const wait = error ? mayPass(error) && retry : answer && pause?.(answer);
+      const wait = error ? mayPass(error) && retry : pause?.(/** @type {T} */ (answer));
       due = Math.min(due, now + (wait || Infinity));
       notBefore = now + Math.min(5000, 300 + 5 * (now - begun));
       reading = false;
@@ -79,8 +79,9 @@ function follow({ api, tree, state, denied }) {
 
   /** @param {AbortSignal} signal */
   async function once(signal) {
+    const resumed = tree.since > 0;
     tree.since ||= tree.index;
-    for await (const event of api.watch({ tree, signal, begun: () => state('live') })) {
+    for await (const event of api.watch({ tree, resumed, signal, begun: () => state('live') })) {
       tree.apply(event);
       if (event.node) tell(event);
     }

@@ -29,7 +29,6 @@ export class Tree {
   since = 0; // recent has all events after this index; 0 until the watch begins
   stale = false; // events were missed
   begun = false;
-  fresh = false; // it was read since the last watch began; only v3 needs to know
   empty = 'There are no keys.';
 
   /** @param {Root[]} roots @param {() => void} changed */

@@ -4,7 +4,6 @@ import {
 } from '../api.js';
 import { dirOf, end, fromText, isDir, prefixOf, textOf, title, top } from './names.js';
 
-export { codes };
 export const version = 'v3';
 export const word = 'revision'; // what a change is counted by
 export const newKeyHelp = 'In seconds. The key gets a lease of its own, which nobody renews.';
@@ -280,10 +279,9 @@ const rangeOf = (name) => (
 // watch yields each change from a revision on, and calls begun() when the server has taken the request. index is set where the watch
 // can go on after it was broken off. With several directories it cannot, for one may be ahead of another.
 /** @type {Api['watch']} */
-export async function* watch({ tree, signal, begun }) {
+export async function* watch({ tree, resumed, signal, begun }) {
   const alone = tree.roots.length === 1;
-  if (!alone && !tree.fresh) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);
-  tree.fresh = false;
+  if (!alone && resumed) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);
   const body = tree.roots.map(({ key }) => JSON.stringify({
     create_request: { ...rangeOf(key), start_revision: tree.index + 1, progress_notify: true },
   })).join('');

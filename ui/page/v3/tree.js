@@ -21,7 +21,6 @@ export class Tree extends Loaded {
       const inside = this.dirs.get(next.key)?.nodes;
       next = inside?.length === 1 ? inside[0] : undefined;
     }
-    this.fresh = true;
   }
 
   /** @param {Root} root */
@@ -33,11 +32,6 @@ export class Tree extends Loaded {
   /** @param {string} name */
   rootsBelow(name) {
     return names.isDir(name) ? super.rootsBelow(name) : undefined;
-  }
-
-  async reload() {
-    await super.reload();
-    this.fresh = true;
   }
 
   /** @param {string} key @param {boolean} more */

@@ -1,6 +1,7 @@
 // What only v3 keys have: leases.
-import { html, useEffect, useState } from 'preact';
+import { html, useState } from 'preact';
 import { Later } from '../later.js';
+import { useCurrent } from '../live.js';
 import { duration } from '../text.js';
 import { ask } from './api.js';
 
@@ -11,14 +12,9 @@ const loadKeys = async () => (await import('./leasekeys.js')).LeaseKeys;
 // Lease says how long a lease goes on. A click lists its keys.
 /** @param {{id: string}} props */
 export function Lease({ id }) {
-  const [left, setLeft] = useState(/** @type {{TTL?: number, grantedTTL?: number} | null} */ (null));
   const [open, setOpen] = useState(false);
-  useEffect(() => {
-    const look = () => document.hidden || ask('lease/timetolive', { ID: id }).then(setLeft, () => setLeft(null));
-    look();
-    const timer = setInterval(look, often);
-    return () => clearInterval(timer);
-  }, [id]);
+  const { answer, error } = useCurrent({ read: () => ask('lease/timetolive', { ID: id }), pause: () => often }, []);
+  const left = error ? null : answer;
   const { TTL = 0, grantedTTL = 0 } = left ?? {};
   return html`<span title="The key goes with its lease. Saving keeps the lease."><strong class="ttl">
     ${!left ? 'has a lease' : TTL < 0 ? 'its lease has ended' : `expires in ${duration(TTL)}`}</strong>
