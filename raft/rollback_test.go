@@ -116,7 +116,7 @@ func TestNobodyWaitsForALogThatItsCandidateHasLost(t *testing.T) {
 	s, _, lost := calmCluster(t, func(p *simPlan) { p.cautious = true })
 	end := lost.node.loop.storage.end()
 	for _, m := range s.members {
-		m.crash(true)
+		m.crash(false)
 	}
 	for _, m := range s.members {
 		m.start()
