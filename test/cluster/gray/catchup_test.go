@@ -145,12 +145,19 @@ func TestLateMemberGetsEachEntryAboutOnce(t *testing.T) {
 // BenchmarkCatchUp runs Pando, and the etcd on the PATH.
 func BenchmarkCatchUp(b *testing.B) {
 	for _, c := range catchUps {
-		for _, program := range []struct{ name, path string }{{"pando", ""}, {"etcd", "etcd"}} {
-			b.Run(fmt.Sprint(c, "/", program.name), func(b *testing.B) {
-				took, ratio := c.run(b, cluster.At(b, program.path))
+		b.Run(c.String()+"/pando", func(b *testing.B) {
+			took, ratio := c.run(b, cluster.At(b, ""))
+			reportCatchUp(b, took, ratio)
+		})
+		b.Run(c.String()+"/etcd", func(b *testing.B) { // which may never catch up
+			etcd := cluster.At(b, "etcd")
+			var running sync.WaitGroup
+			running.Go(func() {
+				took, ratio := c.run(excused{b}, etcd)
 				reportCatchUp(b, took, ratio)
 			})
-		}
+			running.Wait()
+		})
 	}
 }
 
