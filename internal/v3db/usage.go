@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"go.etcd.io/etcd/pkg/v3/traceutil"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 )
 
@@ -33,14 +34,20 @@ func (d *Database) IsUsed() bool {
 	return d.IsOpen() && (d.Revision() > FirstRevision || d.lessor.count.Load() > 0 || d.Users().Revision() > firstAuthRevision)
 }
 
-// HasKeys reports whether any key exists now. It is also true if the keys cannot be counted. Any
+// HasKeys reports whether any key exists now outside some directories, which must not overlap. Any
 // goroutine may call it.
-func (d *Database) HasKeys() bool {
-	if !d.IsOpen() {
-		return false
+func (d *Database) HasKeys(outside ...string) bool {
+	tx := d.KV().Read(mvcc.ConcurrentReadTxMode, traceutil.TODO())
+	defer tx.End()
+	count := func(from, end string) int {
+		found, _ := tx.Range(context.Background(), []byte(from), []byte(end), mvcc.RangeOptions{CountOnly: true})
+		return found.Count // a count at the latest revision cannot fail
 	}
-	found, err := d.kv.Range(context.Background(), []byte{0}, []byte{}, mvcc.RangeOptions{CountOnly: true})
-	return err != nil || found.Count > 0
+	keys := count("\x00", "")
+	for _, dir := range outside {
+		keys -= count(dir+"/", dir+"0")
+	}
+	return keys > 0
 }
 
 // Sizes returns that of the file, and how much of it is in use.

@@ -53,6 +53,7 @@ func TestStatusNotesTheAPIWithoutPasswords(t *testing.T) {
 				return strings.Contains(out, "leader") && !strings.Contains(out, "is in use")
 			})
 		}
+		clitest.Run(t, s, "set /in/shared/k 1", "share /in/shared", "mkdir /empty", "set --v3 gone 1", "rm --v3 gone")
 		protect(flags[0])
 		clitest.Run(t, s, "set /k 1"+flags[1])
 		awaitStatus(t, s.Endpoint, "Note: The "+open+" API is in use")
