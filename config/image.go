@@ -29,7 +29,8 @@ func (f *flags) formerDirs() []formerDir {
 			change = "change " + f.from["data-dir"] + " to " + path
 		}
 		return formerDir{path, fmt.Sprintf("To serve that data, %s, and run the container as the directory's owner "+
-			"(usually user: %q). For an empty store, name %s as the data directory", change, user, imageDataDir)}
+			"(usually user: %q). If this member should get its data from a running cluster instead, "+
+			"or should be empty, name %s as the data directory", change, user, imageDataDir)}
 	}
 	named := f.name + datadir.DefaultSuffix
 	switch {
@@ -65,6 +66,9 @@ func (f *flags) noteUnusedVolume() {
 // etcd's data. Parse does not check this, because the image's health check calls Parse without the
 // server's flags.
 func (c *Config) CheckNewMember() error {
+	if c.ProxyMode || c.Enrollment.Join != "" || c.Offsite.Restore != "" { // the keys come from elsewhere
+		return nil
+	}
 	for _, former := range c.formerDirs {
 		hasData := holdsData(former.path) || (exists(former.path) && isUnreadable(former.path))
 		isNew := !holdsData(c.DataDir) && !usedByPando(c.DataDir)

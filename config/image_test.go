@@ -45,6 +45,15 @@ func TestOnlyANewMemberIsRefusedBesideEtcdsData(t *testing.T) {
 	}
 }
 
+func TestStartsThatGetTheirKeysElsewhereAreNotRefused(t *testing.T) {
+	for _, cfg := range []Config{{ProxyMode: true}, {Enrollment: Enrollment{Join: "token"}}, {Offsite: Offsite{Restore: "latest"}}} {
+		cfg.DataDir, cfg.formerDirs = dirWith(t), []formerDir{{path: dirWith(t, "member/wal/0.wal")}}
+		if err := cfg.CheckNewMember(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 func TestBitnamisRootPasswordIsNotTakenForProtection(t *testing.T) {
 	for _, name := range []string{"ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE"} {
 		got := warnings(must(t, []string{name + "=hunter2"}))

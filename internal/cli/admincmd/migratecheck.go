@@ -37,7 +37,7 @@ func MigrateCheck(f *flags.Set) session.Action {
 		}
 		cfg, refused := config.Parse(words)
 		if refused == nil {
-			refused = takeover.CheckSettings(cfg)
+			refused = takeover.CheckPorts(cfg)
 		}
 		var facts migrate.Facts
 		asks := s.NamesEndpoints() || s.Variable("ENDPOINTS") != "" || len(words) == 0 && os.Getenv("ETCD_DATA_DIR") == ""
