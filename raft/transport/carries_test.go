@@ -18,7 +18,7 @@ func TestCarriesEntriesUntilTheyArrive(t *testing.T) {
 		<-busy.Done()
 		return nil
 	})
-	a.held.send(heartbeat(a.id, b.id, 1))
+	await(t, "a heartbeat to be sent", func() bool { return a.held.send(heartbeat(a.id, b.id, 1)) })
 	if a.Carries(b.id) {
 		t.Error("a heartbeat counts as entries")
 	}
