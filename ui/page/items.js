@@ -12,7 +12,7 @@ import { left } from './text.js';
 /** @type {Record<string, RegExp>} */
 const forms = {
   key: /^/, value: /^/, value64: /^[\w+/=]*$/, dir: /^(true|false|)$/, nodes: /^(\[|$)/,
-  ttl: /^-?\d{0,9}(\.0+)?$/, expiration: /^(\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d))?$/, lease: /^-?\d*$/,
+  ttl: /^-?[1-8]?\d{0,9}(\.0+)?$/, expiration: /^(\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d))?$/, lease: /^-?\d*$/,
 };
 const meaningful = /ttl|tll|tlt|expir|lease|val|dir|node|child|key|encod|64|^flags$/i;
 
@@ -45,7 +45,7 @@ export const itemsOf = (entries, v3 = false) => entries.flatMap(flatten).flatMap
 // itemsBelow lists what is below a node of the v2 API.
 /** @param {KeyNode} root */
 export function itemsBelow({ key = '', dir, nodes }) {
-  if (!dir && !nodes) throw new Error('This file has a single key, or names in another spelling. Try pando import.');
+  if (stored(dir) !== 'true' && !nodes) throw new Error('This file has a single key, or names in another spelling. Try pando import.');
   const top = key.replace(/\/$/, '');
   return itemsOf(nodes ?? []).map((item) => {
     if (top && !item.name.startsWith(top + '/')) throw new Error(`${item.name} is not below ${top}.`);
