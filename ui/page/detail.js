@@ -55,7 +55,7 @@ export function Detail({ shares, reveal, ...rest }) {
   const { api, other, name, denied, tree, tree: { hidden } } = rest;
   const roots = tree.rootsBelow(name); // of a directory that only leads to the keys that the user may read
   const [saves, saved] = useReducer((n) => n + 1, 0);
-  const { answer, error } = useCurrent(natureOf(rest), [name, tree]);
+  const { answer, error } = useCurrent(natureOf(rest), [name, tree, tree.begun]);
   useCurrent({ read: reveal, denied }, [name, tree]);
   const now = answer?.name === name ? answer : {};
   useLayoutEffect(() => { if (now.at) location.replace(api.names.link(now.at)); }, [now.at]);
@@ -78,6 +78,6 @@ export function Detail({ shares, reveal, ...rest }) {
       ${error && html`<p class="bad" role="status">${error.message}</p>`}
       <${Folded} key="changes" summary="History" load=${loadChanges}
         api=${api} name=${name} kind=${kindOf(now)} saves=${saves} canWrite=${rest.canWrite} />
-      ${now.dir && html`<${Events} key=${'events ' + name} api=${api} name=${name} />`}
+      ${now.dir && tree.begun && html`<${Events} key=${'events ' + name} api=${api} name=${name} />`}
     </section>`;
 }

@@ -129,8 +129,8 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
   /** @param {string} key */
   const go = (key) => { location.hash = names.link(key); };
 
-  // No key is read while a stranger is asked to sign in, or before the tree, where the watch begins.
-  const mayRead = tree.begun && !asking?.onArrival;
+  // No key is read while a stranger is asked to sign in. A user who may read all keys need not wait for the tree.
+  const mayRead = (tree.begun || (tree.whole && !session.barred)) && !asking?.onArrival;
   const outside = at.key && !tree.covers(at.key);
   useEffect(() => setNote(''), [at.key, live]);
   const view = (at.cluster && 'Cluster') || (at.access && 'Access');

@@ -28,7 +28,7 @@ export function KeyView({ api, tree, name, size, canWrite, denied, gone, goUp, s
   // An event brings the new value, so it needs no read. But the watch does not tell of hidden keys.
   const pause = e.doubts.size && name.includes('/_') ? doubtPause : Infinity;
   const source = { read: async () => large || e.read(), concerns: () => false, pause: () => pause, denied };
-  const { error } = useCurrent(source, [tree, large, pause]);
+  const { error } = useCurrent(source, [tree, tree.begun, large, pause]);
   useEffect(() => { if (e.saves) saved(); }, [e.saves]);
 
   async function save() {

@@ -44,7 +44,7 @@ export function Listing({ api, name, tree }) {
   const [starts, setStarts] = useState(['']); // of the pages up to the wanted one
   const [shown, setShown] = useState(name !== api.names.top); // others may be watching when the page opens
   const from = starts[starts.length - 1];
-  const { answer: page, error } = useCurrent(pageOf(api, name, from, tree.hidden), [from, tree, tree.hidden]);
+  const { answer: page, error } = useCurrent(pageOf(api, name, from, tree.hidden), [from, tree, tree.begun, tree.hidden]);
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => { box.current?.closest('section')?.scrollTo(0, 0); }, [page?.from]);
   if (!page && !error) return html`<p class="dim">Loading…</p>`;

@@ -23,6 +23,7 @@ export const mayPass = ({ status = 500 }) => status >= 500 || [408, 429, 499].in
 // after each event that concerns the view, even if the event has overtaken the last read. The longer a
 // read takes, the longer it pauses, so a busy key costs the server little. A refusal ends the reads,
 // because it counts as a guess. It returns the last answer, and the error if the last read has failed.
+// A view of keys has tree.begun among its inputs, because no event tells what has changed before that.
 /** @template T @param {Source<T>} source @param {unknown[]} inputs */
 export function useCurrent({ read, concerns, pause, retry = 2000, denied }, inputs) {
   const [shown, show] = useState(/** @type {Current<T>} */ ({}));

@@ -1,7 +1,7 @@
 // A key opens although changes overtake each of its reads, and a quiet page reads no keys. The
 // argument is the API.
 const assert = require('node:assert/strict');
-const { journey, leave, put, put3, until } = require('./page.js');
+const { hold, journey, leave, put, put3, until } = require('./page.js');
 const { userOf } = require('./past.js');
 
 journey({}, async (page, url, api) => {
@@ -26,7 +26,8 @@ journey({}, async (page, url, api) => {
 
   for (const [place, shown] of /** @type {const} */ ([[key, value], [dir, listed(`k ${count}`)]])) {
     await leave(page, url);
-    await go(place);
+    // A view that opens before the tree reads once more, which is no poll.
+    await hold(page, /(?<!v3)\/views\.js/, () => go(place), () => page.getByRole('treeitem').first().waitFor());
     await shown.waitFor();
     await sees(/^live$/);
     let asked = 0;

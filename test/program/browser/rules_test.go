@@ -44,3 +44,10 @@ func TestBusyAndQuietKeys(t *testing.T) {
 		walk(t, "busy.js", s.Endpoint, api)
 	})
 }
+
+func TestKeyOpensBeforeSlowTree(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) {
+		s, _ := start(t)
+		walk(t, "slowtree.js", s.Endpoint, api)
+	})
+}
