@@ -44,20 +44,29 @@ func TestSecureClusterHeals(t *testing.T) {
 
 func (r *release) losePodsAndVolumes() {
 	members := r.awaitWhole(3)
-	for _, pods := range []string{"pando-0", "pando-1", "pando-2", "--all"} {
-		sh.Must(r.t, "kubectl delete pod "+pods)
+	for _, pods := range []string{"pando-0", "pando-1", "pando-2", "pando-{0..2}"} {
+		r.lose("pod " + pods)
 		r.keepsMembers(members)
 	}
 	for pod := range 3 {
-		sh.Must(r.t, fmt.Sprintf("kubectl delete pvc/data-pando-%[1]d pod/pando-%[1]d", pod))
+		r.lose(fmt.Sprintf("pvc/data-pando-%[1]d pod/pando-%[1]d", pod))
 		r.awaitWhole(3)
 		sh.Await(r.t, fmt.Sprint("kubectl logs pando-", pod), "repaired this member")
 		sh.Must(r.t, "kubectl get pods -o 'jsonpath={..restartCount}'", "0 0 0")
 	}
-	sh.Must(r.t, "kubectl delete pvc/data-pando-0 pod/pando-{0..2}") // the empty one may find nobody at first
+	r.lose("pvc/data-pando-0 pod/pando-{0..2}") // the empty one may find nobody at first
 	r.awaitWhole(3)
 	v2, v3 := r.acknowledged()
 	r.t.Logf("%d writes of v2 and %d of v3 were acknowledged", len(v2), len(v3))
+}
+
+// lose deletes pods and claims, and waits until their UIDs are gone. kubectl's own wait can hang if the
+// StatefulSet creates an object of the same name at once.
+func (r *release) lose(objects string) {
+	r.t.Helper()
+	const uids = " --no-headers -o custom-columns=:metadata.uid"
+	sh.Must(r.t, "kubectl get "+objects+uids+" >lost-uids && kubectl delete --wait=false "+objects)
+	sh.Await(r.t, "kubectl get pods,pvc"+uids+" >uids && ! grep -Ff lost-uids uids")
 }
 
 func (r *release) keepsMembers(before string) {
