@@ -114,7 +114,7 @@ func (e *Etcd3) Greet(ctx context.Context, peerURL string) (bool, error) {
 		e.other[m.ID] = time.Now()
 		e.mu.Unlock()
 	}
-	return p.IsEtcd3(), e.approve(m, p)
+	return p.IsEtcd3(), e.approve(ctx, m, p)
 }
 
 // trustOther is how long a member that is not etcd 3 is not asked again. A member that joins sends
@@ -146,7 +146,7 @@ func (e *Etcd3) Admit(ctx context.Context, member uint64, version string) (err e
 	if !p.IsEtcd3() || p.Server != version {
 		return fmt.Errorf("the member announces %.40q and runs %.40q", version, p.Server)
 	}
-	return e.approve(m, p)
+	return e.approve(ctx, m, p)
 }
 
 // RunsEtcd3 asks a member what it runs now, and reports whether that is an approved etcd 3.
@@ -159,14 +159,14 @@ func (e *Etcd3) RunsEtcd3(ctx context.Context, member uint64) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return p.IsEtcd3(), e.approve(m, p)
+	return p.IsEtcd3(), e.approve(ctx, m, p)
 }
 
 // approve notes what a member runs, and returns why it must not take part. Each reason is logged once.
-func (e *Etcd3) approve(m store.Member, p Program) error {
+func (e *Etcd3) approve(ctx context.Context, m store.Member, p Program) error {
 	var err error
 	if p.IsEtcd3() {
-		err = e.refusal(m, p)
+		err = e.refusal(ctx, m, p)
 	}
 	if err == nil && p.IsEtcd3() && !e.o.Cluster.Migrating() {
 		e.o.Cluster.Hear(p.Server)
@@ -192,7 +192,7 @@ var (
 )
 
 // refusal says why an etcd 3 must not take part.
-func (e *Etcd3) refusal(m store.Member, p Program) error {
+func (e *Etcd3) refusal(ctx context.Context, m store.Member, p Program) error {
 	v := e.o.Cluster.Store.View()
 	cluster := e.Version()
 	if cluster == "" {
@@ -210,7 +210,7 @@ func (e *Etcd3) refusal(m store.Member, p Program) error {
 	case !v.V3 && e.Version() != "" && !e.o.Cluster.Heard():
 		return errors.New("this member lacks etcd's database, member/snap/db: remove the member, and add it again")
 	case compat.IsOldEtcd(p.Server) && !e.o.Cluster.Migrating() && e.o.Member.Record().Started():
-		return whyNotLive(e.o.Member) // a new member catches up first: see MayBegin
+		return e.whyNotLate(ctx) // a new member catches up first: see MayBegin
 	}
 	return nil
 }

@@ -46,6 +46,22 @@ func whyNotLive(m Member) error {
 	return err
 }
 
+// whyNotLate is whyNotLive for an etcd that connects to this running member. During a stopped move,
+// the other voters may have committed v3 writes without this member and that etcd. If they are
+// enough for a quorum, this member catches up before it decides.
+func (e *Etcd3) whyNotLate(ctx context.Context) error {
+	m := e.o.Member
+	voters := len(m.Voters())
+	mayLag := compat.IsPando(m.Record()) && voters-2 > voters/2
+	if mayLag && m.ReadBarrier(ctx) != nil {
+		return errStoppedMove
+	}
+	if e.Migrating() {
+		return nil // another member has admitted the etcd
+	}
+	return whyNotLive(m)
+}
+
 // storedUse returns the V3Use of a database that no server has open. A file that cannot be read is
 // left to the takeover, which says why.
 func storedUse(database string) V3Use {

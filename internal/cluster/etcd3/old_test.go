@@ -2,6 +2,7 @@ package etcd3
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -39,6 +40,14 @@ func withDatabase(t *testing.T) *inprocess.Member {
 	_, err := m.Do(t.Context(), store.Command{Method: store.MethodPut, Path: "/0/version", Val: "3.3.0", OpensV3: true})
 	inprocess.Must(t, err)
 	return m
+}
+
+// propose takes a v3 request through the member's log.
+func propose(ctx context.Context, m *inprocess.Member, r *pb.InternalRaftRequest) error {
+	r.Header = &pb.RequestHeader{ID: m.NextID()}
+	data, _ := proto.Marshal(r)
+	_, _, err := m.Propose(ctx, r.Header.ID, data)
+	return err
 }
 
 // expect requires an error with a text, or no error if the text is empty.
@@ -84,10 +93,7 @@ func TestNoMoveFromOldEtcdBeginsWhileV3IsInUse(t *testing.T) {
 	g := NewMigration(e, m)
 	after := func(r *pb.InternalRaftRequest, refusal string) {
 		t.Helper()
-		r.Header = &pb.RequestHeader{ID: m.NextID()}
-		data, _ := proto.Marshal(r)
-		_, _, err := m.Propose(ctx, r.Header.ID, data)
-		inprocess.Must(t, err)
+		inprocess.Must(t, propose(ctx, m, r))
 		m.Compat.TrustLog()
 		expect(t, "a late etcd", e.Admit(ctx, 2, etcd33.Server), refusal)
 		if refusal != "" {
@@ -106,4 +112,38 @@ func TestNoMoveFromOldEtcdBeginsWhileV3IsInUse(t *testing.T) {
 	g.SetFlag(ctx)
 	after(put, "")
 	inprocess.Must(t, g.Compare(ctx))
+}
+
+// lagging is a member whose read barrier calls catchUp.
+type lagging struct {
+	Member
+	voters  int
+	catchUp func() error
+}
+
+func (l lagging) Voters() []uint64                  { return make([]uint64, l.voters) }
+func (l lagging) ReadBarrier(context.Context) error { return l.catchUp() }
+
+func TestLaggingMemberCatchesUpBeforeItAdmitsOldEtcd(t *testing.T) {
+	m, ctx := withDatabase(t), t.Context()
+	m.Add(2)
+	m.Publish(inprocess.First, compat.Own)
+	m.Publish(2, store.LevelEtcd)
+	e, _ := beside(t, m, etcd33)
+	admit := func(voters int, catchUp func() error) error {
+		m.Compat.TrustLog()
+		e.o.Member = lagging{m, voters, catchUp}
+		return e.Admit(ctx, 2, etcd33.Server)
+	}
+	noQuorum := func() error { return context.DeadlineExceeded }
+	expect(t, "three voters without a quorum", admit(3, noQuorum), "")
+	expect(t, "five voters without a quorum", admit(5, noQuorum), "a stopped move is under way")
+	expect(t, "nothing missed", admit(5, func() error { return nil }), "")
+	expect(t, "a missed write", admit(5, func() error {
+		return propose(ctx, m, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k")}})
+	}), "has v3 keys")
+	expect(t, "a missed flag", admit(5, func() error {
+		_, err := m.Do(ctx, store.MarkBesideEtcd3())
+		return err
+	}), "")
 }

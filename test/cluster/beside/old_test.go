@@ -172,6 +172,27 @@ func TestOldEtcdWithV3MovesStopped(t *testing.T) {
 	})
 }
 
+// TestLateOldEtcdMakesAStoppedMoveLive: five members are enough for the Pandos to catch up first.
+func TestLateOldEtcdMakesAStoppedMoveLive(t *testing.T) {
+	t.Parallel()
+	g := startOld(t, "3.2", cluster.Options{Size: 5})
+	pandos, etcds := g.Members()[:3], g.Members()[3:]
+	g.agreeInV2()
+	g.KillAll()
+	for _, m := range pandos {
+		launch(m, g.pando)
+	}
+	g.AwaitReady(pandos...)
+	g.refuses(pandos[0], "no nested transactions", func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.Txn(ctx).Then(clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpPut("k", "1")}, nil)).Commit()
+		return err
+	})
+	for _, m := range etcds { // they would be kept out if the refused write had changed anything
+		start(m, g.etcd)
+	}
+	g.agreeInV2()
+}
+
 // TestPandoStartsBeforeOldEtcd: the member was down, and finds no etcd at its start.
 func TestPandoStartsBeforeOldEtcd(t *testing.T) {
 	t.Parallel()
