@@ -35,15 +35,12 @@ func (c *core) etcd3() string {
 	return c.options.Etcd3.Version()
 }
 
-// admitsOldEtcd reports whether a stopped move from etcd 3.2 or 3.3 can still become a live move. That
-// ends with the first v3 write, so an etcd that starts at that moment may apply the write.
-func (c *core) admitsOldEtcd() bool { return compat.IsOldEtcd(c.etcd3()) && !c.db.IsUsed() }
-
 // loggedPassword returns what the log has beside the hash of a new password. etcd before 3.5 reads no
 // hash, so beside it that is the password itself, as in its own entries.
 func (a *authServer) loggedPassword(password, random string) (string, error) {
+	mayAdmitOld := compat.IsOldEtcd(a.etcd3()) && !a.db.Users().Enabled()
 	switch {
-	case a.etcd3() != "3.4" && !a.admitsOldEtcd():
+	case a.etcd3() != "3.4" && !mayAdmitOld:
 		return random, nil
 	case password == "":
 		return "", v3db.NotBesideEtcd("etcd " + a.etcd3() + " takes neither a hashed password nor an empty one")
@@ -61,9 +58,9 @@ func (p *proposer) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) 
 		return v3db.NotBesideEtcd("during a live move from etcd 3.2 or 3.3, the v3 API is read-only, " +
 			"and has no logins, until `pando migrate finish`")
 	}
-	if p.etcd3() == "3.2" && needsEtcd33(r.Txn) && p.admitsOldEtcd() {
+	if p.etcd3() == "3.2" && needsEtcd33(r.Txn) { // a late etcd can make a stopped move live at any time
 		return v3db.NotBesideEtcd("etcd 3.2 has no nested transactions, and compares no ranges or leases: " +
-			"start Pando on every member, or put any v3 key first")
+			"start Pando on every member, and remove the members that are gone")
 	}
 	if r.AuthEnable != nil {
 		if err := p.options.Etcd3.RightsDiffer(); err != nil {

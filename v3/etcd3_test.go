@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"slices"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -44,13 +45,10 @@ func TestOnlyALiveMoveFromOldEtcdRefusesWrites(t *testing.T) {
 	}
 }
 
-// TestFirstWriteOfAStoppedMoveSuitsOldEtcd: a late etcd may be admitted while that write is under way.
-func TestFirstWriteOfAStoppedMoveSuitsOldEtcd(t *testing.T) {
-	m, ctx := inprocess.Serving(t), t.Context()
+func TestStoppedMoveRefusesWhatEtcd32Ignores(t *testing.T) {
 	nested := []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: &pb.TxnRequest{}}}}
-	check := func(version string, first bool) {
-		t.Helper()
-		p := &proposer{core: &core{db: m.Database(), options: Options{Etcd3: moveFrom{version: version}}}}
+	for _, version := range []string{"3.2", "3.3", ""} {
+		p := &proposer{core: &core{options: Options{Etcd3: moveFrom{version: version}}}}
 		for txn, needs33 := range map[*pb.TxnRequest]bool{
 			{Success: nested}: true,
 			{Failure: nested}: true,
@@ -58,25 +56,39 @@ func TestFirstWriteOfAStoppedMoveSuitsOldEtcd(t *testing.T) {
 			{Compare: []*pb.Compare{{Target: pb.Compare_LEASE}}}: true,
 			{Compare: []*pb.Compare{{Target: pb.Compare_MOD}}}:   false,
 		} {
-			err := p.alikeInEtcd3(ctx, &pb.InternalRaftRequest{Txn: txn})
-			if (err != nil) != (first && needs33 && version == "3.2") {
-				t.Errorf("etcd %s, first write %v, %v: %v", version, first, txn, err)
+			err := p.alikeInEtcd3(t.Context(), &pb.InternalRaftRequest{Txn: txn})
+			if (err != nil) != (needs33 && version == "3.2") {
+				t.Errorf("etcd %q, %v: %v", version, txn, err)
 			}
 		}
-		logged, err := (&authServer{service: service{core: p.core}}).loggedPassword("secret", "random")
-		if err != nil || (logged == "secret") != first {
-			t.Errorf("etcd %s, first write %v: the logged password is %q, %v", version, first, logged, err)
+	}
+}
+
+func TestPasswordIsLoggedOnlyIfAnEtcdMayNeedIt(t *testing.T) {
+	m, ctx := inprocess.Serving(t), t.Context()
+	loggedFor := func(versions ...string) {
+		t.Helper()
+		for _, version := range []string{"3.2", "3.3", "3.4", "3.5", ""} {
+			c := &core{db: m.Database(), options: Options{Etcd3: moveFrom{version: version}}}
+			logged, err := (&authServer{service: service{core: c}}).loggedPassword("secret", "random")
+			if err != nil || (logged == "secret") != slices.Contains(versions, version) {
+				t.Errorf("etcd %q: the logged password is %q, %v", version, logged, err)
+			}
 		}
 	}
-	check("3.2", true)
-	check("3.3", true)
+	loggedFor("3.2", "3.3", "3.4")
 
 	_, err := m.Do(ctx, store.Command{Method: store.MethodPut, Path: "/0/version", Val: "3.3.0", OpensV3: true})
 	inprocess.Must(t, err)
-	put := &pb.InternalRaftRequest{Header: &pb.RequestHeader{ID: m.NextID()}, Put: &pb.PutRequest{Key: []byte("k")}}
-	data, _ := proto.Marshal(put)
-	_, _, err = m.Propose(ctx, put.Header.ID, data)
-	inprocess.Must(t, err)
-	check("3.2", false)
-	check("3.3", false)
+	for _, r := range []*pb.InternalRaftRequest{
+		{AuthUserAdd: &pb.AuthUserAddRequest{Name: "root", HashedPassword: noHash}},
+		{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}},
+		{AuthEnable: &pb.AuthEnableRequest{}},
+	} {
+		r.Header = &pb.RequestHeader{ID: m.NextID()}
+		data, _ := proto.Marshal(r)
+		_, _, err = m.Propose(ctx, r.Header.ID, data)
+		inprocess.Must(t, err)
+	}
+	loggedFor("3.4") // authentication keeps the older versions out
 }

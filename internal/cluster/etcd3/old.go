@@ -35,6 +35,9 @@ func (u V3Use) Refusal() error {
 var errStoppedMove = errors.New("a stopped move is under way, and etcd 3.2 and 3.3 may misread " +
 	"the v3 writes of its Pando members: start Pando on every member")
 
+var errUnknownUse = errors.New("without a quorum of Pando members, this member cannot tell whether the v3 API " +
+	"is in use: start Pando on more members, or start etcd in this member's place")
+
 // whyNotLive is V3Use.Refusal for a running member whose cluster has no flag. If Pando has served in
 // that cluster, deleted keys count too, because etcd would replay Pando's writes.
 func whyNotLive(m Member) error {
@@ -54,7 +57,7 @@ func (e *Etcd3) whyNotLate(ctx context.Context) error {
 	voters := len(m.Voters())
 	mayLag := compat.IsPando(m.Record()) && voters-2 > voters/2
 	if mayLag && m.ReadBarrier(ctx) != nil {
-		return errStoppedMove
+		return errUnknownUse
 	}
 	if e.Migrating() {
 		return nil // another member has admitted the etcd

@@ -137,7 +137,7 @@ func TestLaggingMemberCatchesUpBeforeItAdmitsOldEtcd(t *testing.T) {
 	}
 	noQuorum := func() error { return context.DeadlineExceeded }
 	expect(t, "three voters without a quorum", admit(3, noQuorum), "")
-	expect(t, "five voters without a quorum", admit(5, noQuorum), "a stopped move is under way")
+	expect(t, "five voters without a quorum", admit(5, noQuorum), "without a quorum of Pando members")
 	expect(t, "nothing missed", admit(5, func() error { return nil }), "")
 	expect(t, "a missed write", admit(5, func() error {
 		return propose(ctx, m, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k")}})
