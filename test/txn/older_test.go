@@ -106,7 +106,11 @@ func TestOlderMemberGetsASnapshot(t *testing.T) {
 			})
 			members.SameTree()
 			c.do(get("/a"), get("/b"))
-			late.MustPut("/c", "4")
+			// etcd 2.3 reconnects to its peers after each snapshot, and loses what it forwards meanwhile.
+			server.Until(t, "a write at the older member", func() bool {
+				a, err := late.Put("/c", "4")
+				return err == nil && a.OK()
+			})
 
 			late.Stop()
 			late.Become(cluster.At(t, ""))
