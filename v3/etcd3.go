@@ -36,7 +36,8 @@ func (c *core) etcd3() string {
 }
 
 // loggedPassword returns what the log has beside the hash of a new password. etcd before 3.5 reads no
-// hash, so beside it that is the password itself, as in its own entries.
+// hash, so the log has the password itself if such an etcd may apply the entry. etcd 3.2 and 3.3
+// cannot join a stopped move while authentication is on.
 func (a *authServer) loggedPassword(password, random string) (string, error) {
 	mayAdmitOld := compat.IsOldEtcd(a.etcd3()) && !a.db.Users().Enabled()
 	switch {
