@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -41,6 +42,16 @@ func TestAccess(t *testing.T) {
 			s.AwaitLog(t, "wrong user name or password")
 		})
 	}
+}
+
+func TestRolesChangeDuringARequest(t *testing.T) {
+	t.Parallel()
+	key := t.TempDir() + "/key"
+	must.Succeed(t, os.WriteFile(key, []byte("secret"), 0o600))
+	s, _ := start(t, "--bcrypt-cost=4", "--auth-token=jwt,sign-method=HS256,ttl=1h,priv-key="+key)
+	put3(t, s.Endpoint, 0, "/k", "old")
+	enablePasswords3(t, s.Endpoint)
+	walk(t, "overtaken.js", s.Endpoint)
 }
 
 func TestKeysOnALease(t *testing.T) {

@@ -168,6 +168,7 @@ async function holdResponse(page, pattern, start, meanwhile) {
   await route.fulfill({ response });
 }
 
+// intercept runs start(), and returns the page's next request to a URL before it is sent.
 /** @type {(page: Page, pattern: string | RegExp, start: () => unknown) => Promise<import('playwright-core').Route>} */
 async function intercept(page, pattern, start) {
   /** @type {(route: import('playwright-core').Route) => void} */
@@ -246,6 +247,6 @@ async function until(element, action) {
 }
 
 module.exports = {
-  launch, openWindow, journey, leave, scene, pictures, downloaded, hold, holdResponse, mistype, fact, until,
+  launch, openWindow, journey, leave, scene, pictures, downloaded, hold, holdResponse, intercept, mistype, fact, until,
   put, get, ask3, put3, get3, watchers,
 };

@@ -1,6 +1,6 @@
 // What the page asks of the v3 API, in JSON. It has the functions of ../api.js, so that the same views show both.
 import {
-  ApiError, basic, codes, lines, openSession, permits, request as requestAs, shares as sharesFor, written,
+  ApiError, basic, codes, lines, openSession, permits, request as requestAs, shares as sharesFor, visit, written,
 } from '../api.js';
 import { dirOf, end, fromText, isDir, prefixOf, textOf, title, top } from './names.js';
 
@@ -15,7 +15,7 @@ export const session = openSession(top);
 const readsAll = (prefix) => permits(session.grants.filter((grant) => grant.prefix), prefix);
 
 // strange are the refusals of those whom the server does not know, which it calls bad requests.
-const strange = /user name is empty|authentication failed|invalid auth token|revision of auth store is old/;
+const strange = /user name is empty|authentication failed|invalid auth token/;
 
 // foreignSite is a refusal that no password helps with: a proxy has hidden where this page comes from.
 const foreignSite = /^pages of other sites/;
@@ -27,7 +27,11 @@ class Refusal extends ApiError {
 
   // stranger: signing in (again) may help.
   get stranger() {
-    return strange.test(this.message);
+    return strange.test(this.message) || this.outdated;
+  }
+
+  get outdated() {
+    return this.message.includes('revision of auth store is old');
   }
 }
 
@@ -45,9 +49,25 @@ async function post(path, options = {}, token = session.login.token) {
   }
 }
 
+const maxAttempts = 5;
+
+// retried sends a request again if a change of any user or role has overtaken it. The server refuses
+// such a request, and writes nothing. Only a signed token (JWT) stays refused after the change.
+/** @template T @param {() => Promise<T>} send */
+async function retried(send) {
+  const sentIn = visit;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await send();
+    } catch (error) {
+      if (!error.outdated || attempt === maxAttempts || sentIn !== visit) throw error;
+    }
+  }
+}
+
 /** @param {string} path @param {object} body @param {{headers?: Fields, token?: string}} options */
 export const ask = async (path, body, { headers, token } = {}) => (
-  (await post(path, { body: JSON.stringify(body), headers }, token)).json());
+  (await retried(() => post(path, { body: JSON.stringify(body), headers }, token))).json());
 
 // probe is ask for a request that may lack a right, or name a compacted revision, by no fault of the
 // user. The server does not warn of those refusals.
@@ -56,7 +76,7 @@ export const probe = (path, body) => ask(path, body, { headers: { 'Grpc-Metadata
 
 // transact sends a transaction that writes.
 /** @param {object} txn @param {Wanted} signal */
-export const transact = (txn, signal) => written('kv/txn', { body: JSON.stringify(txn) }, signal, post);
+export const transact = (txn, signal) => retried(() => written('kv/txn', { body: JSON.stringify(txn) }, signal, post));
 
 const tokenUse = 2 * 60 * 1000; // ms; the server forgets a token that nobody uses for five minutes
 

@@ -1,0 +1,46 @@
+// Root changes v3's roles while the page's requests are on their way. No test can hit that moment inside
+// the server, so such a request gets a signed token from before a change, which causes the same refusal.
+const assert = require('node:assert/strict');
+const { ask3, get3, intercept, journey, leave } = require('./page.js');
+const { userOf } = require('./past.js');
+
+journey({}, async (page, url) => {
+  const { dialog, value, click, go, sees, signIn } = userOf(page, url);
+  const newToken = async () => (await ask3(url, 'auth/authenticate', { name: 'root', password: 'r' })).token;
+  const outdated = await newToken();
+  await ask3(url, 'auth/role/add', { name: 'first' }, outdated);
+
+  // overtake has the request that start() causes refused. It runs meanwhile() before the page hears of that.
+  /** @param {string} path @param {() => unknown} start @param {() => unknown} [meanwhile] */
+  async function overtake(path, start, meanwhile) {
+    const route = await intercept(page, '**/v3/' + path, start);
+    const response = await route.fetch({ headers: { authorization: outdated } });
+    assert.match(await response.text(), /revision of auth store is old/);
+    await meanwhile?.();
+    await route.fulfill({ response });
+  }
+  /** @param {string} draft */
+  async function save(draft) {
+    await value.fill(draft);
+    await click('Save');
+  }
+
+  await leave(page, url);
+  await go('v3=/k');
+  await overtake('kv/range', () => signIn('root', 'r'));
+  await sees(/^live$/);
+  await page.waitForFunction(() => document.querySelector('textarea')?.value === 'old');
+
+  // A write is repeated, unless its dialog has been closed.
+  await click('Remove');
+  await overtake('kv/txn', () => dialog.locator('.primary').press('Enter'), () => click('Cancel'));
+  await overtake('kv/txn', () => save('new'));
+  await sees('Saved.');
+  const { text, version } = await get3(url, '/k', await newToken());
+  assert.deepEqual([text, version], ['new', '2']);
+
+  // The page's own signed token ends with a change, so repeating does not help.
+  await ask3(url, 'auth/role/add', { name: 'second' }, await newToken());
+  await go('v3=/other');
+  await dialog.getByText('The server does not know you any more').waitFor();
+});
