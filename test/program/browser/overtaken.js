@@ -32,12 +32,14 @@ journey({}, async (page, url) => {
   await page.waitForFunction(() => document.querySelector('textarea')?.value === 'old');
 
   // A write is repeated, unless its dialog has been closed.
+  let removals = 0;
+  page.on('request', (r) => { removals += Number(/request_delete_range/.test(r.postData() ?? '')); });
   await click('Remove');
   await overtake('kv/txn', () => dialog.locator('.primary').press('Enter'), () => click('Cancel'));
   await overtake('kv/txn', () => save('new'));
   await sees('Saved.');
-  const { text, version } = await get3(url, '/k', await newToken());
-  assert.deepEqual([text, version], ['new', '2']);
+  assert.equal((await get3(url, '/k', await newToken())).text, 'new');
+  assert.equal(removals, 1);
 
   // The page's own signed token ends with a change, so repeating does not help.
   await ask3(url, 'auth/role/add', { name: 'second' }, await newToken());
