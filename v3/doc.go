@@ -42,6 +42,7 @@
 //	gateway.go        the API in JSON
 //	json.go           reading its requests
 //	websocket.go      its calls over WebSocket
+//	patroni.go        its refusals of renewals by an old Patroni
 //	health.go         gRPC's health check
 //	observe.go        what is counted, and which calls are logged
 //	trace.go          spans of calls

@@ -74,6 +74,7 @@ func (s *Server) Gateway() http.Handler {
 			r.Header.Del("TE") // Perl's Net::Etcd asks for trailers, but dies when it gets one
 			runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, err)
 		}),
+		runtime.WithStreamErrorHandler(streamStatus),
 		runtime.WithRoutingErrorHandler(func(_ context.Context, _ *runtime.ServeMux, _ runtime.Marshaler, w http.ResponseWriter, _ *http.Request, code int) {
 			http.Error(w, http.StatusText(code), code)
 		}),

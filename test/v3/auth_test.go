@@ -116,6 +116,47 @@ func TestLeasesOfUsers(t *testing.T) {
 	renew(t, root, long.ID)
 }
 
+// TestRefusedRenewalsInJSON: only an old Patroni gets a refusal in another form, and no refusal renews the lease.
+func TestRefusedRenewalsInJSON(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := start(t, "", cheap)
+	protect(t, connect(t, s))
+	ctx, root := server.Context(t), as(t, s, "root")
+	lease, err := root.Grant(ctx, 600)
+	must.Succeed(t, err)
+	ann, err := root.Authenticate(ctx, "ann", "annpw")
+	must.Succeed(t, err, second(root.Put(ctx, "r/k", "", clientv3.WithLease(lease.ID))))
+	left := func() int64 {
+		answer, err := root.TimeToLive(ctx, lease.ID)
+		must.Succeed(t, err)
+		return answer.TTL
+	}
+	server.Until(t, "the lease has aged", func() bool { return left() < 598 })
+
+	const patroni = "Patroni/3.0.3 Python/3.11.2 Linux"
+	for _, c := range []struct {
+		agent, token, refusal string
+		status                int
+	}{
+		{patroni, "", "user name is empty", http.StatusOK},
+		{patroni, "ended.1", "invalid auth token", http.StatusOK},
+		{patroni, ann.Token, "permission denied", http.StatusForbidden},
+		{"Patroni/3.0.2", "ended.1", "invalid auth token; log in again", http.StatusBadRequest},
+		{"Patroni/4.1.0", "ended.1", "invalid auth token", http.StatusOK},
+		{"Patroni/4.1.1", "ended.1", "invalid auth token", http.StatusUnauthorized},
+		{"Patroni/3.3.10", "ended.1", "invalid auth token", http.StatusUnauthorized},
+		{"curl/7.88.1", "", "user name is empty", http.StatusBadRequest},
+		{"curl/7.88.1", "ended.1", "invalid auth token", http.StatusUnauthorized},
+	} {
+		status, text, err := server.Fetch(http.DefaultClient, http.MethodPost, s.Endpoint+"/v3/lease/keepalive",
+			fmt.Sprintf(`{"ID":"%d"}`, lease.ID), "User-Agent", c.agent, "Authorization", c.token)
+		if err != nil || status != c.status || !strings.Contains(text, c.refusal) || left() >= 598 {
+			t.Errorf("%+v: got %d %s, %v, and the lease has %d s left", c, status, text, err, left())
+		}
+	}
+}
+
 // TestLocksOfUsers: the server's locks are taken in the name of the caller, and so are the watches that wait for them.
 func TestLocksOfUsers(t *testing.T) {
 	t.Parallel()

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/internal/history/recent"
 	"pando/test/harness/certs"
@@ -144,6 +145,7 @@ func TestAnOrdinaryDayLeavesNoWarning(t *testing.T) {
 		return strings.Contains(server.RealEtcdctl(t, "3", "--endpoints", d.endpoints(), "--cacert", d.ca.File,
 			"--user", "root:secret", "lease", "list"), "found 1 leases")
 	})
+	restarts := time.Now()
 	for _, m := range d.pandos.Members() {
 		m.Stop()
 		m.Launch() // Start would read a key without a password
@@ -155,7 +157,9 @@ func TestAnOrdinaryDayLeavesNoWarning(t *testing.T) {
 
 	entries := d.timeline()
 	for _, e := range entries {
-		if !e.Routine && !busyMachine.MatchString(e.Message) {
+		// A restart ends Patroni's token. While one of its threads logs in again, the other sends no token.
+		duringLogin := strings.Contains(e.Message, "user name is empty") && e.First.After(restarts)
+		if !e.Routine && !duringLogin && !busyMachine.MatchString(e.Message) {
 			t.Errorf("%s: %s  %s", e.Member, e.Message, e.Details)
 		}
 	}

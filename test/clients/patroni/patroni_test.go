@@ -5,11 +5,15 @@ package patroni
 import (
 	"fmt"
 	"os"
+	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 func TestMain(m *testing.M) {
@@ -38,6 +42,14 @@ func TestPatroniEtcd3(t *testing.T) {
 	d.step("switchover", d.switchover)
 	d.step("loss of the database's leader", d.loseLeader)
 	d.step("loss and return of Pando's leader", d.losePando)
+}
+
+func TestRenewalWaitsForALogin(t *testing.T) {
+	t.Parallel()
+	pandos := cluster.Start(t, cluster.Options{Size: 1, Direct: true})
+	newV3(t, pandos).enableAuth()
+	host := strings.TrimPrefix(pandos.Members()[0].Endpoint, "http://")
+	must.Output(t, exec.CommandContext(server.Context(t), "/usr/bin/python3", "renewal.py", host))
 }
 
 // step carries out a part of a test, and logs how long it took.
