@@ -153,7 +153,12 @@ func TestNoClientEndsAClusterOfContainers(t *testing.T) {
 		server.Do(t, through.Endpoint, "DELETE", "/v2/keys/greedy?recursive=true")
 		neighbour(t, r, through.Endpoint, 32)
 		fillUp(t, through.Endpoint)
-		late.Start()
+		// Escapes and deep paths can make a snapshot of 150 MB, and the leader may write two before it sends one.
+		late.Launch()
+		c.Await("the late member serves", 5*server.Patience, func() error {
+			_, err := server.FetchOK(http.DefaultClient, "GET", late.Endpoint+"/v2/keys/service/leader?quorum=true", "")
+			return err
+		})
 		want := through.MustPut("/service/round", fmt.Sprint(r.Int())).Node.Value
 		server.Until(t, "the late member has caught up", func() bool { return late.Value("/service/round") == want })
 	}
