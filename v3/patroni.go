@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// etcd used to renew leases without a login. So Patroni before 3.3.9, 4.0.8 and 4.1.1 does not log in
-// again when a renewal is refused: it demotes its primary. These patterns match its User-Agent.
+// These patterns match the User-Agent of Patroni before 3.3.9, 4.0.8 and 4.1.1. Those releases expect
+// to renew a lease without a login. At the usual refusal, they demote the primary instead of logging in.
 var (
 	patroniUpTo302  = regexp.MustCompile(`^Patroni/(2|3\.0\.[0-2])\b`)
 	patroniAfter302 = regexp.MustCompile(`^Patroni/(3\.0\.[34]|3\.[12]|3\.3\.[0-8]|4\.0\.[0-7]|4\.1\.0)\b`)
@@ -34,11 +34,13 @@ func streamStatus(ctx context.Context, err error) *status.Status {
 	agent := strings.Join(headers.Get(runtime.MetadataPrefix+"user-agent"), " ")
 	switch {
 	case patroniAfter302.MatchString(agent):
-		// Patroni takes the lease for lost. It logs in, and moves its keys to a new lease.
+		// The refusal gets HTTP status 200. Patroni finds no TTL in it, and concludes that the lease has
+		// expired. It asks for a new lease, logs in for that request, and moves its keys.
 		return status.New(codes.OK, failure.Message())
 	case patroniUpTo302.MatchString(agent):
-		// These releases must keep their lease: they would stay the leader if moving the leader key failed.
-		// They retry this code, if they do not know the message, while the thread of their watch logs in.
+		// The refusal gets a code that Patroni retries, which gives its watch thread time to log in. The
+		// message changes too, because Patroni ignores the code of a message that it knows. Status 200
+		// would be unsafe: these releases keep leading even if they fail to move the leader key.
 		return status.New(codes.FailedPrecondition, failure.Message()+"; log in again")
 	}
 	return failure

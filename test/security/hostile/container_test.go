@@ -153,7 +153,8 @@ func TestNoClientEndsAClusterOfContainers(t *testing.T) {
 		server.Do(t, through.Endpoint, "DELETE", "/v2/keys/greedy?recursive=true")
 		neighbour(t, r, through.Endpoint, 32)
 		fillUp(t, through.Endpoint)
-		// Escapes and deep paths can make a snapshot of 150 MB, and the leader may write two before it sends one.
+		// The member gets extra time. Escapes and deep paths can make a snapshot of 150 MB, and the
+		// leader may write two before it sends one.
 		late.Launch()
 		c.Await("the late member serves", 5*server.Patience, func() error {
 			_, err := server.FetchOK(http.DefaultClient, "GET", late.Endpoint+"/v2/keys/service/leader?quorum=true", "")

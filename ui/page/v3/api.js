@@ -53,6 +53,7 @@ const maxAttempts = 5;
 
 // retried sends a request again if a change of any user or role has overtaken it. The server refuses
 // such a request, and writes nothing. Only a signed token (JWT) stays refused after the change.
+// A sign-in ends the attempts, because the next one would be sent as the new user.
 /** @template T @param {() => Promise<T>} send */
 async function retried(send) {
   const sentIn = visit;
