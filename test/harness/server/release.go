@@ -29,6 +29,7 @@ var Releases = []struct{ Version, Commit string }{
 	{"1.6.0", "2f51183a15ae6f5236d002d2a8553feab8d4631e"},
 	{"1.7.0", "4094cf3b23e3dcee58ce87856a8284f33b558793"},
 	{"1.8.0", "4d2a33f4b0d8e9083f227e14600f39656059fc62"},
+	{"1.9.0", "8fb55a04f55b71f0d4c6e9b4fbdaaf000ab2b347"},
 }
 
 func lastVersion() string { return Releases[len(Releases)-1].Version }
