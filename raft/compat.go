@@ -108,6 +108,5 @@ func (c *compat) readIndex() bool { return c.agreed == fullRules }
 // preVote reports whether a member can campaign without disturbing a leader that is alive.
 func (c *compat) preVote() bool { return c.inForce == fullRules }
 
-// fewerMessages reports whether members do without messages that repeat others or that the next one
-// makes unnecessary.
+// fewerMessages reports whether members do without messages that repeat others.
 func (c *compat) fewerMessages() bool { return c.inForce == fullRules && !c.etcd3 }

@@ -124,9 +124,6 @@
 //   - A member that lags behind gets the newest snapshot file from the leader's disk, or a new one if
 //     the log in memory does not continue it. The leader keeps the log from there on until the member
 //     follows it, up to 256 MiB.
-//   - Followers hear that entries are committed with the next append, or after 2 ms: a message that
-//     says only that costs as much as one with entries. A quorum read does not wait for it, because
-//     its question comes with the commit index.
 //   - An idle member wakes for heartbeats and little else: see the type clock.
 //   - A lone node campaigns at once. A member of a cluster waits until the leader says what is
 //     committed, because its own stored commit index may lag behind what it has shown before. After

@@ -108,7 +108,7 @@ func (l *loop) round() {
 	l.handleReadies()
 	l.stepSnapshot()
 	l.reads.noteSole()
-	l.outbox.flush(l.membership.current != nil) // a leader's entries leave before its own fsync ends
+	l.outbox.flush() // a leader's entries leave before its own fsync ends
 }
 
 // handleReadies distributes everything that the library has to say.
@@ -145,7 +145,6 @@ func (l *loop) route(m *raftpb.Message) {
 		l.membership.noteLogged(m.GetEntries())
 		if ents := m.GetEntries(); len(ents) > 0 {
 			l.appended = ents[len(ents)-1].GetIndex()
-			l.outbox.noteAppended(l.appended)
 		}
 	case etcdraft.LocalApplyThread:
 		l.toApplier.waiting = append(l.toApplier.waiting, m)
@@ -207,7 +206,6 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	l.forwarding.leaderChanged()
 	l.election.leaderChanged()
 	l.handover.leaderChanged()
-	l.outbox.leaderChanged()
 	l.underWay.leaderChanged()
 	if !l.leading {
 		l.snapshots.endTransfers()

@@ -9,6 +9,14 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
+// setClock is an environment whose time the test sets.
+type setClock struct {
+	environment
+	at *time.Time
+}
+
+func (c setClock) now() time.Time { return *c.at }
+
 type restrictsR struct{}
 
 func (restrictsR) Restricted(data []byte) bool { return string(data) == "r" }

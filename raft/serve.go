@@ -10,7 +10,6 @@ import (
 // timers run out on the loop's own goroutine.
 type timers struct {
 	tick     *time.Timer // of the clock
-	commits  *time.Timer // of the outbox
 	campaign *time.Timer // of the failover
 	batch    *time.Timer // of the group commit
 	question *time.Timer // of the pace of reads
@@ -26,8 +25,8 @@ func stoppedTimer() *time.Timer {
 func (l *loop) share() {
 	l.timers.tick = time.NewTimer(l.cfg.Heartbeat)
 	l.clock = newClock(l.cfg.Heartbeat, l.cfg.Election, l.cfg.env, l.timers.tick)
-	l.timers.campaign, l.timers.commits = stoppedTimer(), stoppedTimer()
-	l.failover.timer, l.outbox.timer = l.timers.campaign, l.timers.commits
+	l.timers.campaign = stoppedTimer()
+	l.failover.timer = l.timers.campaign
 	l.timers.batch = stoppedTimer()
 	l.groupCommit.timer, l.groupCommit.saturated = l.timers.batch, new(cpu.Meter).Saturated
 	l.timers.question = stoppedTimer()
@@ -41,7 +40,6 @@ func (l *loop) serve() {
 	defer l.handBack()
 	defer l.timers.tick.Stop()
 	defer l.timers.campaign.Stop()
-	defer l.timers.commits.Stop()
 	defer l.timers.batch.Stop()
 	defer l.timers.question.Stop()
 	l.runAs(urgent)
@@ -55,8 +53,6 @@ func (l *loop) serve() {
 			l.handle(func() { event(l) })
 		case <-l.timers.campaign.C:
 			l.handle(l.failover.campaignEarly)
-		case <-l.timers.commits.C:
-			l.handle(l.outbox.sendDelayed)
 		case <-l.timers.batch.C:
 			l.handle(l.groupCommit.end)
 		case <-l.timers.question.C:

@@ -173,7 +173,6 @@ func (m *simMember) start() {
 		m.introduced = slices.Concat(m.s.voters(), m.s.check.lastConf.GetLearners())
 	}
 	n.loop.failover.timer = timerFunc(m.hurry)
-	n.loop.outbox.timer = timerFunc(m.later)
 	n.loop.reads.pace.timer = timerFunc(m.paceReads)
 	n.loop.groupCommit.timer = timerFunc(m.gather)
 	n.loop.groupCommit.saturated = func(now time.Time) bool { return !m.s.plan.calm && now.Unix()%2 == 0 }
@@ -211,12 +210,6 @@ func (m *simMember) hurry(d time.Duration) bool {
 			m.ask(m.node.loop.failover.campaignEarly)
 		}
 	})
-	return true
-}
-
-// later stands for the timer in loop.serve.
-func (m *simMember) later(d time.Duration) bool {
-	m.after(d, func() { m.ask(m.node.loop.outbox.sendDelayed) })
 	return true
 }
 

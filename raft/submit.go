@@ -36,9 +36,6 @@ func (l *loop) stepBatch(ps []*proposal) {
 	for _, p := range ps {
 		p.stamp = l.term
 		p.proposed.set(now)
-		if p.leaderTerm != 0 {
-			l.outbox.hurryCommit()
-		}
 	}
 	kept, afterFence := l.fences.sift(ps)
 	if len(kept) == 0 {
