@@ -183,6 +183,15 @@ fuzz: ## every fuzz target for FUZZTIME
 		done; \
 	done
 
+# docs/dev/dependencies.md says why these modules stay at the versions that other modules require.
+HELD_MODULES = go.etcd.io/raft/v3 go.etcd.io/bbolt github.com/olekukonko/ll
+LINKED_MODULES = $(sort $(shell go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}' .))
+.PHONY: update
+update: ## raises the modules that the binary links to their newest versions; needs only the Go proxy
+	@go get go@$$(go list -m -f '{{.GoVersion}}') $(patsubst %,%@upgrade,$(filter-out $(HELD_MODULES),$(LINKED_MODULES)))
+	@go mod tidy
+	@go list -m -u -f '{{with .Update}}held back: {{$$.Path}} {{$$.Version}}, newest {{.Version}}{{end}}' $(HELD_MODULES)
+
 # A report with findings fails; that the database or the program cannot be had does not, and is said.
 .PHONY: vuln
 vuln: ## known vulnerabilities in what is called, by govulncheck; needs vuln.go.dev
