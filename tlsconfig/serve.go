@@ -9,11 +9,10 @@ import (
 
 // Server returns the configuration for tls.NewListener on a port that has a certificate. protocols are those offered by ALPN, the
 // best first; without any, none is agreed on. Clients with which HTTP/2 may not be spoken are offered HTTP/1.1 only.
+//
+// Sessions resume. Package tls compares a saved session with the current CAs and the date, and calls VerifyConnection.
 func (s *Source) Server(protocols ...string) *tls.Config {
-	// Tickets are sealed with keys of the outer one. Without them a client whose authority is trusted no longer cannot come
-	// back, at the cost of a signature for each connection. Its versions and suites are what speaksHTTP2 asks about.
-	outer := s.base()
-	outer.SessionTicketsDisabled = s.o.ClientCertAuth
+	outer := s.base() // speaksHTTP2 asks about its versions and suites
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		demanded, pair, pool := s.demands(hello.Context()), s.certificate(), s.authorities()
 		if s.o.Anonymous != "" && slices.Contains(hello.SupportedProtos, s.o.Anonymous) {
@@ -43,10 +42,12 @@ func (s *Source) newServing(pair *tls.Certificate, pool *x509.CertPool, demanded
 	c := s.base()
 	c.Certificates = []tls.Certificate{*pair}
 	c.NextProtos = protocols
-	c.SessionTicketsDisabled = demanded
 	if demanded {
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, pool
 		s.narrow(c)
+	}
+	if c.VerifyConnection != nil {
+		s.screenTickets(c)
 	}
 	plain := c.Clone()
 	plain.NextProtos = slices.DeleteFunc(slices.Clone(protocols), func(p string) bool { return p == "h2" })
