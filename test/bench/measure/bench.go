@@ -94,6 +94,7 @@ var measures = append([]measure{
 	{"three-put", requests("put", 3, busy)},
 	{"three-put-one", requests("put", 3, 1)},
 	{"everyday", everyday},
+	{"quiet", quiet},
 	{"distance", distance},
 	{"neighbours", neighbours},
 	{"wear", wear},

@@ -146,12 +146,14 @@ func (v *view) Quick() bool { return v.Latest().Quick }
 // Versions names the versions of Pando that the figures are of.
 func (v *view) Versions() string { return strings.Join(v.versions(), " and ") }
 
+// versions are in the order in which they were measured.
 func (v *view) versions() (all []string) {
 	for _, r := range v.Runs {
-		all = append(all, r.Version())
+		if !slices.Contains(all, r.Version()) {
+			all = append(all, r.Version())
+		}
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return all
 }
 
 // versionOf is the version of Pando that a measure was taken on.

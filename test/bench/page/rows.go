@@ -65,6 +65,19 @@ var sections = map[string][]row{
 		{"v2 PUT of 64 KiB", "everyday", "large-put-cpu-us"},
 		{"v2 PUT, one client, 100 a second", "everyday", "paced-put-cpu-us"},
 	},
+	"quiet": {
+		{"v2 GET from curl", "quiet", "curl-get-p50-us"},
+		{"v2 compare-and-swap from curl", "quiet", "curl-swap-p50-us"},
+		{"v2 PUT until a long poll at a follower has it", "quiet", "poll-p50-us"},
+		{"v3 put until a watch at a follower has it", "quiet", "v3-watch-p50-us"},
+		{"v2 lock that passes to a waiter", "quiet", "lock-p50-us"},
+		{"v2 GET of 1 MB", "quiet", "value-p50-us"},
+		{"v2 listing of 1,000 certificates of 4 KB", "quiet", "directory-p50-us"},
+		{"v2 GET in a resumed session, mutual TLS", "quiet", "resumed-p50-us"},
+	},
+	"stale": {
+		{"plain reads at a follower that miss a write 1 ms after its response", "quiet", "stale-percent"},
+	},
 	"wear": {
 		{"written to the device per PUT of 200 B", "wear", "small-device-bytes"},
 		{"the same, as iotop counts it", "wear", "small-process-bytes"},
@@ -114,7 +127,7 @@ var sections = map[string][]row{
 }
 
 func allRows() []row {
-	return slices.Concat(sections["v2"], sections["everyday"], sections["wear"], sections["v3"],
+	return slices.Concat(sections["quiet"], sections["v2"], sections["everyday"], sections["wear"], sections["v3"],
 		sections["latency"], sections["distance"], sections["neighbours"], sections["keys"], sections["waiting"])
 }
 
@@ -128,8 +141,8 @@ func rowOf(measure, value string) row {
 var headlines = []row{
 	rowOf("get", "cpu-us").with("rate"), rowOf("put", "cpu-us").with("rate"),
 	rowOf("three-put", "cpu-us").with("rate"), rowOf("v3", "put-cpu-us").with("rate"),
-	rowOf("everyday", "curl-get-cpu-us"), rowOf("everyday", "curl-put-cpu-us"),
-	rowOf("everyday", "poll-cpu-us"), rowOf("everyday", "list-cpu-us"),
+	rowOf("quiet", "curl-swap-p50-us"), rowOf("quiet", "poll-p50-us"), rowOf("quiet", "directory-p50-us"),
+	rowOf("everyday", "curl-get-cpu-us"),
 	rowOf("wear", "large-device-bytes"), rowOf("keys", "key-bytes"),
 }
 

@@ -117,14 +117,15 @@ func TestServerThatFallsBehind(t *testing.T) {
 		add(r, "rate", "put-rate", subject, rate)
 		add(r, "rate", "put-p50-us", subject, 500)
 	}
-	contains(t, newView(r).Latency(), "| v2 PUT at 10,000/s | 500 µs | only 7,000/s |")
+	contains(t, newView(r).Latency("latency"), "| v2 PUT at 10,000/s | 500 µs | only 7,000/s |")
 }
 
 func TestRowsNameTheirVersions(t *testing.T) {
 	r := emptyRun()
 	r.Runs[0].Measures = []string{"get"}
-	r.Runs = append(r.Runs, record.Run{Measures: []string{"put"}, Subjects: []record.Subject{{Name: record.Pando, Version: "2.1.0"}}})
+	r.Runs = append(r.Runs, record.Run{Measures: []string{"put"}, Subjects: []record.Subject{{Name: record.Pando, Version: "10.0.0"}}})
 	add(r, "get", "cpu-us", record.Pando, 10)
 	add(r, "put", "cpu-us", record.Pando, 20)
-	contains(t, newView(r).Requests("v2"), "| v2 GET | 10.0 µs | 2.0.0 |", "| v2 PUT | 20.0 µs | 2.1.0 |")
+	contains(t, newView(r).Requests("v2"), "| v2 GET | 10.0 µs | 2.0.0 |", "| v2 PUT | 20.0 µs | 10.0.0 |")
+	contains(t, newView(r).Versions(), "2.0.0 and 10.0.0")
 }

@@ -43,10 +43,10 @@ func (v *view) Requests(section string) string {
 	})
 }
 
-// Latency is the table of loads at a fixed rate, and of single clients.
-func (v *view) Latency() string {
+// Latency is the table of a section whose rows have a p50 and a p99.
+func (v *view) Latency(section string) string {
 	heads := []string{"load", "p50", "etcd's", "p99", "etcd's"}
-	return v.beside(sections["latency"], heads, func(r row, etcd string) []string {
+	return v.beside(sections[section], heads, func(r row, etcd string) []string {
 		p50, p99 := v.latencies(record.Pando, r)
 		etcdP50, etcdP99 := v.latencies(etcd, r)
 		return []string{r.name, p50, etcdP50, p99, etcdP99}
