@@ -9,11 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"pando/fsys"
+	"pando/internal/wait"
 )
 
 const (
@@ -84,27 +84,14 @@ func measure(p Payload, tail []byte) (head []byte, covered int, payload int64, e
 
 // counter counts what is written to it, in bytes.
 type counter struct {
-	n int64
-	breaks
+	n     int64
+	pacer wait.Pacer
 }
 
 func (c *counter) Write(b []byte) (int, error) {
 	c.n += int64(len(b))
-	c.worked(len(b))
+	c.pacer.Worked(len(b))
 	return len(b), nil
-}
-
-// breaks has a snapshot sleep after so many bytes, about a millisecond each time: requests go first. To yield would not do,
-// because the processor would take the snapshot up again before what waits on another one, behind the garbage collector.
-type breaks struct{ bytes int }
-
-const breakEvery = 512 << 10
-
-func (k *breaks) worked(bytes int) {
-	if k.bytes += bytes; k.bytes >= breakEvery {
-		k.bytes = 0
-		time.Sleep(50 * time.Microsecond)
-	}
 }
 
 // fill writes a file and makes its bytes durable.
@@ -123,7 +110,7 @@ func fill(f fsys.FS, name string, m Meta, p Payload) (size int64, err error) {
 		return 0, err
 	}
 	out := &syncer{file: file, crc: crc32.Checksum(head[covered:], castagnoli)}
-	buffered := bufio.NewWriterSize(out, 256<<10)
+	buffered := bufio.NewWriterSize(out, 64<<10)
 	if _, err := p.WriteTo(buffered); err != nil {
 		return 0, err
 	}
@@ -153,14 +140,14 @@ type syncer struct {
 	crc   uint32
 	n     int64
 	dirty int64 // bytes since the last sync
-	breaks
+	pacer wait.Pacer
 }
 
 func (s *syncer) Write(b []byte) (int, error) {
 	n, err := s.file.Write(b)
 	s.crc = crc32.Update(s.crc, castagnoli, b[:n])
 	s.n += int64(n)
-	s.worked(n)
+	s.pacer.Worked(n)
 	if s.dirty += int64(n); err == nil && s.dirty >= syncEvery {
 		s.dirty = 0
 		err = s.file.Datasync()

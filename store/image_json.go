@@ -2,7 +2,6 @@ package store
 
 import (
 	"encoding/base64"
-	"runtime"
 	"time"
 
 	"pando/jsonstring"
@@ -63,7 +62,6 @@ func (w *imageWriter) flush() {
 		var n int
 		n, w.err = w.to.Write(w.buf)
 		w.written += int64(n)
-		runtime.Gosched() // a snapshot lets requests go first
 	}
 	w.buf = w.buf[:0]
 }

@@ -82,7 +82,7 @@ func (d *Database) Scrub(ctx context.Context) error {
 	}
 	var file *dbfile.File
 	d.withFile(func(backend.Backend) { file = d.current.Load() })
-	rest, outgrown := wait.Pacer(ctx), d.Outgrown()
+	rest, outgrown := wait.Pace(ctx), d.Outgrown()
 	pace := func(bytes int) error {
 		if outgrown() {
 			return errOutgrown

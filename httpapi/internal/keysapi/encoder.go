@@ -2,13 +2,13 @@ package keysapi
 
 import (
 	"net/http"
-	"runtime"
 	"strconv"
 	"sync"
 	"time"
 
 	"pando/httpapi/internal/wire"
 	"pando/internal/conn/pace"
+	"pando/internal/wait"
 	"pando/jsonstring"
 )
 
@@ -38,7 +38,7 @@ type encoder struct {
 	exact  bool
 	status int
 	sent   int64
-	rested int64 // what sent was when it slept last
+	work   wait.Pacer
 	err    error
 }
 
@@ -78,23 +78,10 @@ func (e *encoder) flush() {
 		e.pace = http.NewResponseController(e.out)
 		e.out.WriteHeader(e.status)
 	}
+	piece := len(e.buf)
 	e.send()
-	if e.sent-e.rested >= stretch {
-		e.rested = e.sent
-		time.Sleep(rest)
-	} else {
-		runtime.Gosched()
-	}
+	e.work.Worked(piece)
 }
-
-// A long answer makes room for short ones: it yields after each piece, and sleeps after each
-// stretch of bytes, for about a millisecond, the least that the runtime can. Yielding alone is not
-// enough: the processor goes on with the long answer before it looks for goroutines that wait on
-// another processor. Behind the garbage collector, those may wait for tens of milliseconds.
-const (
-	stretch = 256 << 10
-	rest    = 50 * time.Microsecond
-)
 
 func (e *encoder) send() {
 	e.sent += int64(len(e.buf))

@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
@@ -26,6 +28,33 @@ func TestLongStringsAreCutBetweenCharacters(t *testing.T) {
 				t.Errorf("%q, %d bytes further on: cut in the wrong place", s, shift)
 			}
 		}
+	}
+}
+
+// slowWriter takes a millisecond for each write.
+type slowWriter struct {
+	*httptest.ResponseRecorder
+	busy time.Duration
+}
+
+func (w *slowWriter) Write(p []byte) (int, error) {
+	<-time.After(time.Millisecond)
+	w.busy += time.Millisecond
+	return len(p), nil
+}
+
+func TestOnlyVeryLongResponsesSleep(t *testing.T) {
+	for size, sleeps := range map[int]bool{5 << 20: false, 10 << 20: true} {
+		synctest.Test(t, func(t *testing.T) {
+			w, began := &slowWriter{ResponseRecorder: httptest.NewRecorder()}, time.Now()
+			enc := newEncoder(w)
+			defer enc.free()
+			enc.string(strings.Repeat("v", size))
+			enc.end()
+			if slept := time.Since(began) - w.busy; (slept > 0) != sleeps {
+				t.Errorf("a response of %d MiB has slept for %v", size>>20, slept)
+			}
+		})
 	}
 }
 

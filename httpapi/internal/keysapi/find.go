@@ -3,7 +3,6 @@ package keysapi
 import (
 	"bytes"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"pando/store"
@@ -26,14 +25,14 @@ type finder struct {
 	byPath    bool
 	lowerPath []byte
 	found     int
-	work      int // bytes that were compared since the last rest
 }
 
-// A finder makes room for short requests, as a long answer does: after restAfter nodes, or after
-// restAfterBytes of long names and values.
 const (
-	restAfter      = 4096
-	restAfterBytes = 1 << 20
+	// A search is short up to so many nodes, and so many bytes of names and values.
+	shortSearchNodes = 4096
+	shortSearchBytes = 1 << 20
+	// nodeWork is how many bytes take as long to compare as a node takes to visit.
+	nodeWork = shortSearchBytes / shortSearchNodes
 )
 
 // matches appends the nodes that a search finds in the directory that was asked for, as one list.
@@ -69,7 +68,7 @@ func (f *finder) within(n *store.Node, levels int, dirMatches bool) {
 		}
 		f.enter(child.Name())
 		f.lowerPath = append(append(f.lowerPath[:lowerAbove], '/'), strings.ToLower(child.Name())...)
-		f.spend(max(restAfterBytes/restAfter, len(f.lowerPath)-from))
+		f.work.Worked(max(nodeWork, len(f.lowerPath)-from))
 		matches := f.byPath && dirMatches || bytes.Contains(f.lowerPath[from:], f.wanted)
 		if matches {
 			f.take(node)
@@ -81,20 +80,13 @@ func (f *finder) within(n *store.Node, levels int, dirMatches bool) {
 	}
 }
 
-func (f *finder) spend(work int) {
-	if f.work += work; f.work >= restAfterBytes {
-		f.work = 0
-		time.Sleep(rest)
-	}
-}
-
 // take appends or counts a node whose name matches, if its value does too.
 func (f *finder) take(n *store.Node) {
 	if n.Dir() && (f.asked.countKeys || f.asked.findValue != "") {
 		return
 	}
 	if f.asked.findValue != "" {
-		f.spend(len(n.Value()))
+		f.work.Worked(len(n.Value()))
 		if indexFold(n.Value(), f.asked.findValue) < 0 {
 			return
 		}

@@ -156,11 +156,11 @@ func (e *encoder) children(n *store.Node, recursive bool) {
 // searches reports whether a read walks much of the tree without sending it. Other reads go at the
 // pace of their clients, and end at the first write after those have left.
 func searches(c *store.Command, a *additions, n *store.Node) bool {
-	if a != nil && a.findValue != "" && memoryOf(n) > restAfterBytes {
+	if a != nil && a.findValue != "" && memoryOf(n) > shortSearchBytes {
 		return true
 	}
 	silent := c.Method == http.MethodHead || a != nil && a.search.asked()
-	return silent && (n.Len() > restAfter || c.Recursive && n.Below().Nodes > restAfter)
+	return silent && (n.Len() > shortSearchNodes || c.Recursive && n.Below().Nodes > shortSearchNodes)
 }
 
 // memoryOf is about how many bytes a node keeps in memory, with all that is below it.

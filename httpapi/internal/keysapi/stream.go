@@ -1,7 +1,6 @@
 package keysapi
 
 import (
-	"math"
 	"net/http"
 
 	"pando/eventhistory"
@@ -28,10 +27,10 @@ func (m eventMessage) send(w http.ResponseWriter, chunker ability.ChunkingWriter
 	defer enc.free()
 	enc.line, enc.exact = true, m.exact
 	if chunker != nil {
-		enc.head, enc.rested = true, math.MaxInt64
+		enc.head = true
 		m.encode(enc)
 		chunker.BeginChunk(int(enc.sent))
-		enc.head, enc.rested = false, enc.sent
+		enc.head = false
 	}
 	m.encode(enc)
 	return enc.err

@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"runtime"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
+	"pando/internal/wait"
 	"pando/store"
 )
 
@@ -40,33 +40,26 @@ func fingerprint(ctx context.Context, m Member) (uint64, error) {
 	return h.hash.Sum64(), ctx.Err()
 }
 
-// yieldEvery is how many nodes are hashed before requests get the processor.
-const yieldEvery = 4096
-
 // treeHasher hashes nodes until its context ends.
 type treeHasher struct {
-	ctx     context.Context
-	hash    *xxhash.Digest
-	nodes   int
-	stopped bool
+	ctx   context.Context
+	hash  *xxhash.Digest
+	pacer wait.Pacer
 }
 
 // add hashes a node and all below it.
 func (h *treeHasher) add(n *store.Node) {
-	if h.nodes++; h.nodes%yieldEvery == 0 {
-		runtime.Gosched()
-		h.stopped = h.ctx.Err() != nil
-	}
 	var numbers [16]byte
 	binary.LittleEndian.PutUint64(numbers[:], n.Modified())
 	binary.LittleEndian.PutUint64(numbers[8:], uint64(n.Expiration()))
 	_, _ = h.hash.Write(numbers[:]) // a hash never fails
 	_, _ = h.hash.WriteString(n.Name())
+	h.pacer.Worked(len(numbers) + len(n.Name()))
 	if !n.Dir() {
 		return
 	}
 	for child := range n.Children() {
-		if h.stopped {
+		if h.ctx.Err() != nil {
 			return
 		}
 		h.add(child)

@@ -19,6 +19,7 @@ import (
 
 	"pando/internal/guard/budget"
 	"pando/internal/member/machine"
+	"pando/internal/wait"
 	"pando/raft/wal"
 	"pando/store"
 )
@@ -47,7 +48,7 @@ const (
 	// besides its name and value.
 	replayMemory = 1 << 20
 	nodeMemory   = 64
-	// publishEvery is after how many entries a replay drops its events and lets other goroutines run.
+	// publishEvery is after how many entries a replay drops its events.
 	publishEvery = 256
 )
 
@@ -109,6 +110,7 @@ type replay struct {
 	store   *store.Store
 	machine *machine.Machine
 	entries int // applied so far
+	pacer   wait.Pacer
 	charged int64
 	sure    bool // the budget has a fresh figure of the heap
 }
@@ -267,8 +269,9 @@ func (p *Past) recordsFrom(first uint64) (recordOf func(index uint64) []byte, st
 // applied follows each entry. From the lower milestone on, each state may be the one that is wanted.
 func (r *replay) applied(ctx context.Context, e wal.Entry, fromV3 bool) error {
 	r.entries++
-	candidate, pause := e.Index >= r.lower.raftIndex, r.entries%publishEvery == 0
-	if !candidate && !pause && !fromV3 && len(e.Data) < replayMemory/publishEvery {
+	r.pacer.Worked(len(e.Data))
+	candidate, due := e.Index >= r.lower.raftIndex, r.entries%publishEvery == 0
+	if !candidate && !due && !fromV3 && len(e.Data) < replayMemory/publishEvery {
 		return nil
 	}
 	r.store.Publish(e.Index, e.Term)
@@ -279,9 +282,6 @@ func (r *replay) applied(ctx context.Context, e wal.Entry, fromV3 bool) error {
 		}
 	} else {
 		r.noteTTL(e.Data)
-	}
-	if pause {
-		runtime.Gosched()
 	}
 	size := v.KeySpace()
 	if err := r.charge(size.Bytes + (size.Nodes+int64(len(r.leased)+len(r.expiring)))*nodeMemory); err != nil {

@@ -99,7 +99,7 @@ func (c *Checker) hash(at *checkpoint) (own report, ok bool) {
 	if at.v3 == nil {
 		return own, false
 	}
-	began, pace := time.Now(), wait.Pacer(at.round)
+	began, pace := time.Now(), wait.Pace(at.round)
 	saved, err := c.lastV3.refresh(at.v3, len(c.Verdict().Findings) > 0, pace)
 	own.V3, own.FromEtcd = c.lastV3.digest, c.lastV3.fromEtcd
 	at.v3.Close()
