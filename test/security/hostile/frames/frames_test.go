@@ -21,7 +21,7 @@ import (
 )
 
 // Each way gets so many waves of so many simultaneous connections.
-const waves, connections = 8, 24
+const waves, connections = 4, 64
 
 func TestRandomFrames(t *testing.T) {
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("PANDO_TEST_FRAMES_TIME"), "0"))
@@ -55,6 +55,11 @@ func (g *rig) withstand(random *rand.Rand) {
 		g.awaitEmptyBudget()
 	}
 	g.wave(random)
+	written, err := g.rpc.Get(server.Context(g.t), "k")
+	must.Succeed(g.t, err)
+	if written.Count == 0 {
+		g.t.Error("no script has got as far as a put")
+	}
 }
 
 // wave plays one script on each of its connections, and leaves them open.
