@@ -122,6 +122,9 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method, key, query, pairs string) {
 		sent := &Form{pairs: pairs}
 		c, err := Command(method, key, query, sent, testTime)
+		if semicolonsSeparate(pairs) {
+			pairs = strings.ReplaceAll(pairs, ";", "&")
+		}
 		fromForm, formErr := url.ParseQuery(pairs)
 		fromQuery, queryErr := url.ParseQuery(query)
 		refused := err != nil && err.Code == store.CodeInvalidForm

@@ -139,7 +139,7 @@ func (f *Form) givesNothing() bool {
 		return f.notAForm
 	}
 	var given params
-	_ = given.add(f.pairs) // Command has reported the error
+	_ = given.addBody(f.pairs) // Command has reported the error
 	return given == (params{}) && !isEncoded(f.pairs)
 }
 

@@ -125,6 +125,7 @@ func TestFormsInEveryShape(t *testing.T) {
 		{"", "", contentType(" application/x-www-form-urlencoded charset=utf-8; charset=utf-8"), "value=new"},
 		{"", "", contentType(parse.FormType + ", " + parse.FormType), "value=new"},
 		{"", "", nil, "value=new"},
+		{"", "", nil, "value=new;ttl=30"},
 		{"", "", contentType(""), "value=new"},
 		{"", "", contentType("text/plain;charset=UTF-8"), "value=new"},
 		{"", "", contentType("application/octet-stream"), "dir=false&value=new&ttl="},

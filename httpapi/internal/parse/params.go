@@ -56,9 +56,9 @@ func (p *params) gather(query string, f *Form) error {
 	var formErr, queryErr error
 	if f.afterQuery {
 		queryErr = p.add(query)
-		formErr = p.add(f.pairs)
+		formErr = p.addBody(f.pairs)
 	} else {
-		formErr = p.add(f.pairs)
+		formErr = p.addBody(f.pairs)
 		queryErr = p.add(query)
 	}
 	if f.fields != nil {
@@ -72,6 +72,19 @@ func (p *params) gather(query string, f *Form) error {
 		return f.explain(formErr)
 	}
 	return queryErr
+}
+
+// addBody is add for the body of a PUT or POST, in which semicolons may separate the pairs.
+func (p *params) addBody(pairs string) error {
+	if err := p.add(pairs); err != errSemicolon || !semicolonsSeparate(pairs) {
+		return err
+	}
+	for pair := range strings.SplitSeq(pairs, ";") {
+		if err := p.add(pair); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // add reads a query or an urlencoded form, and keeps the parameters that are there already. Unknown

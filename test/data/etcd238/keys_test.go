@@ -226,3 +226,18 @@ func randomKeyRequest(random *rand.Rand, index uint64) keyRequest {
 	}
 	return r
 }
+
+// randomSemicolons draws a write in one of the two shapes that C libraries send.
+func randomSemicolons(random *rand.Rand, index uint64) keyRequest {
+	form := "value=" + pick(random, "x", "y", "", "YQ==", "http://h/?a=b", "a%3Bb+c")
+	options := []string{"prevValue=x", "prevValue=y", "prevValue=", fmt.Sprint("prevIndex=", index)}
+	if random.IntN(3) == 0 {
+		form, options = "ttl=50000", []string{"dir=true", "dir=false", "refresh=true", "prevExists=true"}
+	}
+	options = append(options, "ttl=10000", "prevExist=true", "prevExist=false")
+	for range 1 + random.IntN(4) {
+		form += ";" + pick(random, options...)
+	}
+	path := url.URL{Path: "/v2/keys" + keyPath(random)}
+	return keyRequest{method: pick(random, "PUT", "PUT", "POST"), target: path.EscapedPath(), form: form, content: formType}
+}

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"testing"
 
 	"pando/test/harness/server"
 )
@@ -84,14 +83,14 @@ func (w *twoWatches) read(server int, from io.Reader) {
 }
 
 // same waits until both were told the same, all of it if ended is true, and ends the watches.
-func (w *twoWatches) same(t *testing.T, ended bool) {
-	t.Helper()
+func (w *twoWatches) same(s *sideBySide, ended bool) {
+	s.t.Helper()
 	defer w.done.Wait()
 	defer w.cancel()
-	server.Await(t, w.request.String(), server.Patience, func() error {
+	server.Await(s.t, w.request.String(), server.Patience, func() error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		pando, etcd := masked(w.got[0]), masked(w.got[1])
+		pando, etcd := masked(w.got[0]), masked(s.asEtcd238(w.got[1]))
 		if pando == etcd && (!ended || strings.HasSuffix(etcd, end)) || w.documented(pando, etcd) {
 			return nil
 		}

@@ -23,15 +23,25 @@ type sideBySide struct {
 	options   [2]server.Options
 	servers   [2]*server.Server
 	restarted bool
+	etcd33    bool // the etcd is 3.3 instead of 2.3.8
 }
 
 // Random requests and watches get the same answers from both, to the byte, and leave the same keys, events and counters behind:
 // also when keys expire, when both are started again, and when each goes on with what the other has written.
 func TestKeysAnswers(t *testing.T) {
 	t.Parallel()
-	etcd := need.Etcd238(t)
-	seed := seeds.Of(t)
-	s := &sideBySide{t: t, random: rand.New(rand.NewPCG(seed, 0))}
+	(&sideBySide{t: t}).compare(need.Etcd238(t))
+}
+
+// The releases of etcd 3.3 were built with an old Go, which reads requests differently from today's.
+func TestKeysAnswersOfEtcd33(t *testing.T) {
+	t.Parallel()
+	(&sideBySide{t: t, etcd33: true}).compare(need.OldEtcd(t, "3.3"))
+}
+
+func (s *sideBySide) compare(etcd string) {
+	t := s.t
+	s.random = rand.New(rand.NewPCG(seeds.Of(t), 0))
 	var args []string
 	if s.random.IntN(2) == 0 {
 		args = []string{"--snapshot-count", strconv.Itoa(50 + s.random.IntN(300))}
@@ -61,21 +71,38 @@ func (s *sideBySide) round() {
 		watches = append(watches, s.randomWatch(index))
 	}
 	for range 20 + s.random.IntN(200) {
-		index = s.ask(randomKeyRequest(s.random, index))
+		r := randomKeyRequest(s.random, index)
+		if s.etcd33 && len(r.target) > 4000 {
+			continue // etcd 3 closes a new connection whose first line exceeds 4096 bytes
+		}
+		index = s.ask(r)
+		if s.etcd33 && s.random.IntN(5) == 0 {
+			index = s.ask(randomSemicolons(s.random, index))
+		}
 	}
 	for range max(0, s.random.IntN(5)-2) {
 		s.expire()
 	}
 	s.ask(keyRequest{method: "PUT", target: "/v2/keys/last"})
-	last.same(s.t, true) // who has been told of it has told the others of all that came before
+	last.same(s, true) // who has been told of it has told the others of all that came before
 	for _, w := range watches {
-		w.same(s.t, false)
+		w.same(s, false)
 	}
 	s.same()
 	if s.random.IntN(3) == 0 && !s.t.Failed() {
 		s.restart()
 		s.same()
 	}
+}
+
+var expiredDirectory = regexp.MustCompile(`("action":"expire","node":\{"key":"[^"]*"),"dir":true`)
+
+// asEtcd238 removes the field that etcd 3 has added to the expiry of a directory.
+func (s *sideBySide) asEtcd238(answer string) string {
+	if !s.etcd33 {
+		return answer
+	}
+	return expiredDirectory.ReplaceAllString(answer, "$1")
 }
 
 var etcdIndex = regexp.MustCompile(`X-Etcd-Index=\["(\d+)"\]`)
@@ -93,7 +120,7 @@ func (s *sideBySide) ask(r keyRequest) (index uint64) {
 			answers[i] = ttlMasked.ReplaceAllString(answers[i], "")
 		}
 	}
-	pando, etcd := answers[0], answers[1]
+	pando, etcd := answers[0], s.asEtcd238(answers[1])
 	if pando != etcd {
 		at := 0
 		for at < min(len(pando), len(etcd)) && pando[at] == etcd[at] {
@@ -177,7 +204,8 @@ func (s *sideBySide) restart() {
 			_ = s.servers[i].Stop()
 		}
 	}
-	if s.random.IntN(2) == 0 {
+	// On Pando's data, etcd 3.3 would take an index to raise the cluster's version.
+	if !s.etcd33 && s.random.IntN(2) == 0 {
 		s.options[0].Dir, s.options[1].Dir = s.options[1].Dir, s.options[0].Dir
 	}
 	s.start()
