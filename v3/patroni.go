@@ -26,8 +26,7 @@ var (
 func streamStatus(ctx context.Context, err error) *status.Status {
 	failure := status.Convert(err)
 	method, _ := runtime.RPCMethod(ctx)
-	needsLogin := errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) || errors.Is(err, rpctypes.ErrGRPCUserEmpty)
-	if method != pb.Lease_LeaseKeepAlive_FullMethodName || !needsLogin {
+	if method != pb.Lease_LeaseKeepAlive_FullMethodName || !needsLogin(err) {
 		return failure
 	}
 	headers, _ := metadata.FromOutgoingContext(ctx)
@@ -44,4 +43,12 @@ func streamStatus(ctx context.Context, err error) *status.Status {
 		return status.New(codes.FailedPrecondition, failure.Message()+"; log in again")
 	}
 	return failure
+}
+
+// needsLogin reports whether a request was refused for lack of a current token. A signed token gets
+// an old revision as soon as any user or role changes.
+func needsLogin(err error) bool {
+	return errors.Is(err, rpctypes.ErrGRPCUserEmpty) ||
+		errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) ||
+		errors.Is(err, rpctypes.ErrGRPCAuthOldRevision)
 }

@@ -157,6 +157,27 @@ func TestRefusedRenewalsInJSON(t *testing.T) {
 	}
 }
 
+// A new user outdates every signed token. An old Patroni has to get the refusal that makes it log in.
+func TestRenewalWithAnOutdatedSignedToken(t *testing.T) {
+	t.Parallel()
+	key := certs.NewAuthority(t, "ca").Sign(t, certs.Leaf{}).Key
+	s := start(t, "", cheap, "--auth-token=jwt,sign-method=ES256,ttl=1h,priv-key="+key)
+	protect(t, connect(t, s))
+	ctx, root := server.Context(t), as(t, s, "root")
+	lease, err := root.Grant(ctx, 600)
+	must.Succeed(t, err)
+	ann, err := root.Authenticate(ctx, "ann", "annpw")
+	must.Succeed(t, err, second(root.Put(ctx, "a/leader", "", clientv3.WithLease(lease.ID))))
+	must.Return(t)(root.UserAdd(ctx, "bob", "bobpw"))
+	for agent, want := range map[string]int{"Patroni/3.2.0": 200, "Patroni/4.1.0": 200, "Patroni/4.1.1": 400, "curl/7.88.1": 400} {
+		status, text, err := server.Fetch(http.DefaultClient, http.MethodPost, s.Endpoint+"/v3/lease/keepalive",
+			fmt.Sprintf(`{"ID":"%d"}`, lease.ID), "User-Agent", agent, "Authorization", ann.Token)
+		if status != want || !strings.Contains(text, "revision of auth store is old") {
+			t.Errorf("%s: got %d %s, %v", agent, status, text, err)
+		}
+	}
+}
+
 // TestLocksOfUsers: the server's locks are taken in the name of the caller, and so are the watches that wait for them.
 func TestLocksOfUsers(t *testing.T) {
 	t.Parallel()
