@@ -45,7 +45,9 @@ func (r *Record) Publish(ctx context.Context) bool {
 		AlignIndex: store.WithoutV2(m.Database().EtcdVersion()),
 	}
 	if m.Insist(own.Publish(m.MemberID())) {
-		m.Log.Info(fmt.Sprintf("published {Name:%s ClientURLs:%v} to cluster %x", m.Config.Name, urls, m.ClusterID()))
+		// Scripts that were written for etcd wait for these words.
+		m.Log.Info(fmt.Sprintf("etcdserver: published {Name:%s ClientURLs:%v} to cluster %x",
+			m.Config.Name, urls, m.ClusterID()))
 		r.Guard.SetCaughtUp()
 		r.published = true
 	}

@@ -51,7 +51,7 @@ func TestWelcome(t *testing.T) {
 			}
 			o.Dir = s.Dir
 			again := server.Launch(t, o)
-			again.AwaitLog(t, "published {")
+			again.AwaitLog(t, "etcdserver: published {")
 			again.AwaitLog(t, "ready to serve client requests", "ready: clients connect to ")
 			if err := again.Stop(); err != nil || strings.Contains(again.Log(), "; try: ") {
 				t.Errorf("%v, %s", err, again.Log())
