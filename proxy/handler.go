@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"pando/internal/endpoint/v3path"
 	"pando/internal/guard/framing"
 )
 
@@ -19,7 +20,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.serveConfig(w, r)
 		return
 	case r.URL.Path == "/metrics":
-		p.metrics.handler.ServeHTTP(w, r)
+		p.metrics.serve(w, r)
 		return
 	case r.Method == http.MethodConnect: // a tunnel is no request that a member knows
 		notAllowed(w, "GET, HEAD, POST, PUT, DELETE")
@@ -89,7 +90,7 @@ func isStream(r *http.Request) bool {
 	if r.Method == http.MethodGet {
 		return strings.Contains(r.URL.RawQuery, "stream=") || strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 	}
-	switch strings.Replace(r.URL.Path, "/v3beta/", "/v3/", 1) {
+	switch v3path.Canonical(r.URL.Path) {
 	case "/v3/watch", "/v3/lease/keepalive", "/v3/election/observe", "/v3/maintenance/snapshot":
 		return true
 	}
@@ -101,7 +102,7 @@ func isWebSocket(r *http.Request) bool {
 }
 
 func watchesInJSON(r *http.Request) bool {
-	return r.URL.Path == "/v3/watch" || r.URL.Path == "/v3beta/watch"
+	return v3path.Canonical(r.URL.Path) == "/v3/watch"
 }
 
 var errReadOnly = errors.New("proxy: this proxy is read-only")

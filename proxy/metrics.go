@@ -3,6 +3,7 @@ package proxy
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -67,4 +68,11 @@ func method(r *http.Request) string {
 		return r.Method
 	}
 	return "other"
+}
+
+// serve responds to a scrape. Its text format stays at version 0.0.4, like a member's, although
+// Prometheus 3 prefers 1.0.0.
+func (m *metrics) serve(w http.ResponseWriter, r *http.Request) {
+	r.Header.Set("Accept", strings.ReplaceAll(r.Header.Get("Accept"), "version=1.0.0", "version=0.0.4"))
+	m.handler.ServeHTTP(w, r)
 }

@@ -41,6 +41,7 @@
 //	etcd3.go          etcd 3 as a member, and its questions about leases
 //	gateway.go        the API in JSON
 //	json.go           reading its requests
+//	gatewayheaders.go reading their headers
 //	websocket.go      its calls over WebSocket
 //	patroni.go        its refusals of renewals by an old Patroni
 //	health.go         gRPC's health check

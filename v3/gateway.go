@@ -22,25 +22,22 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/endpoint/v3path"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/guard/framing"
 	"pando/internal/guard/rpcmeter"
 )
 
-const (
-	gatewayPath = "/v3/"
-	betaPath    = "/v3beta/" // etcd 3.4 answers there, too
-	// bodyTimeout is how long it may take to come.
-	bodyTimeout = 30 * time.Second
-)
+// bodyTimeout is how long the body of a request may take to arrive.
+const bodyTimeout = 30 * time.Second
 
 // The packages of gRPC write to standard error what clients got wrong, at each request.
 func init() { grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)) }
 
 // InJSON reports whether a path belongs to the Gateway.
 func InJSON(path string) bool {
-	return strings.HasPrefix(path, gatewayPath) || strings.HasPrefix(path, betaPath)
+	return strings.HasPrefix(v3path.Canonical(path), v3path.Prefix)
 }
 
 // streams are the paths of the calls with many answers. For those with many requests, too, the
@@ -63,6 +60,8 @@ type gateway struct {
 // Gateway answers requests in JSON, also over WebSocket. Its caller keeps pages of other sites away.
 func (s *Server) Gateway() http.Handler {
 	g := &gateway{core: s.core, rpc: s.rpc, sockets: s.sockets, mux: runtime.NewServeMux(
+		runtime.WithLegacyHeaderMatching(), // Grpc-Metadata-Token and the like
+		runtime.WithMetadata(keepUnprintable),
 		runtime.WithMetadata(s.callers.passOnJSON),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, &asEtcd35{runtime.JSONPb{
 			MarshalOptions: protojson.MarshalOptions{UseProtoNames: true},
@@ -93,9 +92,8 @@ func (s *Server) Gateway() http.Handler {
 
 // ServeHTTP implements http.Handler.
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if rest, beta := strings.CutPrefix(r.URL.Path, betaPath); beta {
-		r.URL.Path = gatewayPath + rest
-	}
+	r.URL.Path = v3path.Canonical(r.URL.Path)
+	dropZeroTimeout(r.Header)
 	if isWebSocket(r) {
 		g.serveWebSocket(w, r)
 		return

@@ -85,8 +85,7 @@ func (o *observer) traceGateway(mux *runtime.ServeMux) {
 	runtime.WithMetadata(func(_ context.Context, r *http.Request) metadata.MD {
 		out := metadata.MD{}
 		for _, name := range []string{tracing.ParentHeader, tracing.StateHeader} {
-			// gRPC would fail the call for a value that is not printable ASCII.
-			if value := r.Header.Get(name); value != "" && !strings.ContainsFunc(value, func(c rune) bool { return c < ' ' || c > '~' }) {
+			if value := r.Header.Get(name); value != "" && !isUnprintable(value) {
 				out.Set(name, value)
 			}
 		}

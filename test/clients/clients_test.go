@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -78,6 +79,16 @@ func TestPythonEtcdSeesWholeTransactions(t *testing.T) {
 func TestPythonEtcd3(t *testing.T) {
 	parallel(t)
 	run(t, "", "/usr/bin/python3", "python/v3.py", endpoint(t))
+}
+
+func TestEtcd3gwMovesFromEtcd32(t *testing.T) {
+	o := server.Options{Binary: need.OldEtcd(t, "3.2"), Client: server.FreeAddr(t), Peer: server.FreeAddr(t)}
+	t.Parallel()
+	etcd := server.Start(t, o)
+	run(t, "", "/usr/bin/python3", "python/gateway.py", etcd.Endpoint, "0")
+	_ = etcd.Stop() // etcd exits by the signal
+	o.Binary, o.Dir = "", etcd.Dir
+	run(t, "", "/usr/bin/python3", "python/gateway.py", server.Start(t, o).Endpoint, "1")
 }
 
 func TestCrypt(t *testing.T) {

@@ -13,7 +13,7 @@ cd "$(dirname "$0")"
 
 # The packages whose tools the tests call. A Node.js from elsewhere brings its
 # own npm, which Debian's packages would clash with.
-packages='curl etcd-client iproute2 python3-etcd python3-etcd3
+packages='curl etcd-client iproute2 python3-etcd python3-etcd3 python3-etcd3gw
     patroni postgresql-15 python3-tooz ctdb vip-manager
     golang-github-xordataexchange-crypt gpg gpg-agent gpgconf'
 if ! command -v node >/dev/null || ! command -v npm >/dev/null; then
@@ -31,5 +31,5 @@ fi
 
 # A package that is there and does not work is found here, not in a test.
 ETCDCTL_API=2 etcdctl --version >/dev/null
-/usr/bin/python3 -c 'import etcd, etcd3, tooz.drivers.etcd'
+/usr/bin/python3 -c 'import etcd, etcd3, etcd3gw, tooz.drivers.etcd'
 (cd node && node -e 'require("node-etcd")')

@@ -38,6 +38,7 @@ func TestEachMessageIsOneChunk(t *testing.T) {
 		for name, r := range map[string][3]string{
 			"v2": {v2}, "v2 in net/http": {v2, unusual}, "base64": {v2 + "&encoding=base64"},
 			"events": {v2, events}, "events in net/http": {v2, events + unusual}, "v3": {"POST /v3/watch", "", watchK},
+			"v3beta": {"POST /v3beta/watch", "", watchK}, "v3alpha": {"POST /v3alpha/watch", "", watchK},
 		} {
 			resp, raw := ask(t, endpoint, r[0], r[1], r[2])
 			if resp.Header.Get("X-Accel-Buffering") != "no" {

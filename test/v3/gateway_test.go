@@ -65,6 +65,41 @@ func TestJSONIsEtcds(t *testing.T) {
 	}
 }
 
+func TestEveryPrefixHasTheSameRules(t *testing.T) {
+	t.Parallel()
+	s := start(t, "", cheap, "--max-request-bytes=10000")
+	c := connect(t, s)
+	protect(t, c)
+	ann, err := c.Authenticate(server.Context(t), "ann", "annpw")
+	must.Succeed(t, err)
+	const hers = `{"key":"YS8x"}`
+	asAnn := func(header ...string) []string { return append(header, "Authorization", ann.Token) }
+	for _, r := range []struct {
+		body   string
+		header []string
+		status int
+		text   string
+	}{
+		{hers, asAnn(), 200, "revision"},
+		{hers, nil, 400, "user name is empty"},
+		{`{"key":"Yg=="}`, asAnn(), 403, "permission denied"},
+		{hers, asAnn("Sec-Fetch-Site", "cross-site"), 403, "other sites"},
+		{`{"key":"YS8x","value":"` + strings.Repeat("AAAA", 5000) + `"}`, asAnn(), 400, "too large"},
+		// The defaults of the gateway's library differ in the following cases.
+		{hers, []string{"Grpc-Metadata-Authorization", ann.Token}, 200, "revision"},
+		{hers, asAnn("Grpc-Timeout", "0S"), 200, "revision"},
+		{hers, asAnn("X-Forwarded-For", "é, 192.0.2.1"), 500, "non-printable"},
+		{hers, []string{"Authorization", "é"}, 500, "non-printable"},
+	} {
+		for _, prefix := range []string{"/v3/", "/v3beta/", "/v3alpha/"} {
+			status, text, err := server.Fetch(http.DefaultClient, "POST", s.Endpoint+prefix+"kv/put", r.body, r.header...)
+			if status != r.status || !strings.Contains(text, r.text) {
+				t.Errorf("%s %.20s %q: got %d %s, %v", prefix, r.body, r.header, status, text, err)
+			}
+		}
+	}
+}
+
 func TestAnErrorInJSONHasNoTrailer(t *testing.T) {
 	t.Parallel()
 	url, put := start(t, "").Endpoint+"/v3beta/kv/put", `{"key":"YQ==","lease":5}`

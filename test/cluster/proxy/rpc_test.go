@@ -119,8 +119,14 @@ func TestRPCReadOnly(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if _, answer, err := websocket.Dial(ctx, p.Endpoint+"/v3/lease/keepalive", nil); answer == nil || answer.StatusCode != 501 {
-		t.Error(answer, err)
+	for path, want := range map[string]int{"/v3/lease/keepalive": 501, "/v3alpha/lease/keepalive": 501, "/v3alpha/watch": 101} {
+		socket, answer, err := websocket.Dial(ctx, p.Endpoint+path, nil)
+		if answer == nil || answer.StatusCode != want {
+			t.Error(path, answer, err)
+		}
+		if err == nil {
+			_ = socket.CloseNow()
+		}
 	}
 	watchInSocket(ctx, t, p.Endpoint, nil)
 	if r, err := client.Get(ctx, "a"); err != nil || r.Count != 0 {

@@ -15,6 +15,7 @@ func TestAPIsThatAreOff(t *testing.T) {
 	for _, request := range []string{
 		"PUT /v2/keys/a value=1", "GET /v2/keys/?wait=true", "POST /v2/keys/", "GET /v2/self", "GET /v2/machines",
 		"GET /v2/stats/store", "PUT /v2/auth/enable", `POST /v3/kv/put {"key":"YQ=="}`, "POST /v3beta/kv/range {}",
+		"POST /v3alpha/kv/range {}",
 	} {
 		g.want(404, stranger, request)
 	}
