@@ -5,6 +5,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/conn/ability"
 	"pando/internal/logs/logmark"
 )
 
@@ -67,7 +68,7 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 func (l *loop) buildParts() {
 	v, n, process := &l.view, l.n, l.cfg.env.random()
 	restricting, _ := n.sm.(Restricting)
-	carrying, _ := n.transport.(carrier)
+	carrying, _ := n.transport.(ability.Carrier)
 	l.outbox = outbox{view: v, transport: n.transport}
 	l.underWay = underWay{view: v, carrier: carrying, sent: map[uint64]entrySpan{}}
 	l.handover = handover{view: v}

@@ -423,7 +423,7 @@ func (m *simMember) meanwhile() {
 	}
 }
 
-// Carries implements carrier.
+// Carries implements ability.Carrier.
 func (m *simMember) Carries(to uint64) bool { return m.s.now < m.s.net.entriesDue[[2]uint64{m.id, to}] }
 
 // Send implements Transport.

@@ -4,14 +4,12 @@ import (
 	"cmp"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"pando/internal/conn/ability"
 )
 
 // largeAppend is the size in bytes from which a needless copy of an append is worth avoiding.
 const largeAppend = 16 << 10
-
-// carrier is a Transport that knows whether entries are still on their way to a member. Carries must
-// not block. It must become false when no more entries are sent, whether or not they have arrived.
-type carrier interface{ Carries(to uint64) bool }
 
 // underWay keeps a leader from sending entries again while their first copy is on its way.
 //
@@ -20,7 +18,7 @@ type carrier interface{ Carries(to uint64) bool }
 // would delay everything behind them.
 type underWay struct {
 	*view
-	carrier carrier              // nil if the transport is none
+	carrier ability.Carrier      // nil if the transport is none
 	sent    map[uint64]entrySpan // by follower
 }
 

@@ -40,6 +40,22 @@ func TestEntriesUnderWayAreNotRepeated(t *testing.T) {
 	})
 }
 
+// A report may concern another connection than the one that carries the entries.
+func TestSignOfALossRepeatsNoEntriesThatAreCarried(t *testing.T) {
+	play(t, 3, func(s *simulation, m []*simMember) {
+		copies := missLargeEntry(s, m[0], m[1], 0)
+		m[1].linkDelay = 430 * time.Millisecond
+		s.within(2*time.Second, "the first copy", func() bool { return *copies > 0 })
+		for range 30 {
+			m[0].node.ReportUnreachable(m[1].id)
+			s.pass(10 * time.Millisecond)
+		}
+		if *copies != 1 {
+			s.check.fail("the entry was sent %d times", *copies)
+		}
+	})
+}
+
 // Nothing reports these losses, as when a congested follower drops entries.
 func TestLostEntriesAreRepeatedWithTheNextHeartbeat(t *testing.T) {
 	play(t, 3, func(s *simulation, m []*simMember) {

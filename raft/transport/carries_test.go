@@ -19,7 +19,7 @@ func TestCarriesEntriesUntilTheyArrive(t *testing.T) {
 		return nil
 	})
 	await(t, "a heartbeat to be sent", func() bool { return a.held.send(heartbeat(a.id, b.id, 1)) })
-	if a.Carries(b.id) {
+	if a.held.streamTo(b.id).entriesEnd.Load() != 0 {
 		t.Error("a heartbeat counts as entries")
 	}
 	large := heartbeat(a.id, b.id, 1)

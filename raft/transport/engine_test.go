@@ -43,21 +43,21 @@ type engine struct {
 
 func newEngine(t *rapid.T, leads bool) *engine {
 	e := &engine{storage: etcdraft.NewMemoryStorage()}
-	must(t, e.storage.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
+	succeed(t, e.storage.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
 		Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}},
 	}}))
-	must(t, e.storage.Append([]*raftpb.Entry{entry(2, 1), entry(3, 2), entry(4, 2)}))
-	must(t, e.storage.SetHardState(&raftpb.HardState{Term: new(uint64(2)), Commit: new(uint64(3))}))
+	succeed(t, e.storage.Append([]*raftpb.Entry{entry(2, 1), entry(3, 2), entry(4, 2)}))
+	succeed(t, e.storage.SetHardState(&raftpb.HardState{Term: new(uint64(2)), Commit: new(uint64(3))}))
 	var err error
 	e.node, err = etcdraft.NewRawNode(&etcdraft.Config{
 		ID: 2, ElectionTick: 10, HeartbeatTick: 1, Storage: e.storage, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 16, Applied: 1,
 		Logger: &etcdraft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 	})
-	must(t, err)
+	succeed(t, err)
 	if leads {
-		must(t, e.node.Campaign())
+		succeed(t, e.node.Campaign())
 		e.settle(t)
-		must(t, e.node.Step(&raftpb.Message{
+		succeed(t, e.node.Step(&raftpb.Message{
 			Type: raftpb.MsgVoteResp.Enum(), From: new(uint64(3)), To: new(uint64(2)), Term: new(uint64(3)),
 		}))
 		e.settle(t)
@@ -79,16 +79,16 @@ func (e *engine) settle(t *rapid.T) {
 	for e.node.HasReady() {
 		ready := e.node.Ready()
 		if !etcdraft.IsEmptySnap(ready.Snapshot) {
-			must(t, e.storage.ApplySnapshot(ready.Snapshot))
+			succeed(t, e.storage.ApplySnapshot(ready.Snapshot))
 		}
-		must(t, e.storage.Append(ready.Entries))
+		succeed(t, e.storage.Append(ready.Entries))
 		if !etcdraft.IsEmptyHardState(ready.HardState) {
-			must(t, e.storage.SetHardState(ready.HardState))
+			succeed(t, e.storage.SetHardState(ready.HardState))
 		}
 		for _, committed := range ready.CommittedEntries {
 			if committed.GetType() == raftpb.EntryConfChange {
 				var cc raftpb.ConfChange
-				must(t, proto.Unmarshal(committed.GetData(), &cc))
+				succeed(t, proto.Unmarshal(committed.GetData(), &cc))
 				if cc.GetType() != raftpb.ConfChangeAddNode {
 					cc.NodeId = nil
 				}
@@ -99,7 +99,7 @@ func (e *engine) settle(t *rapid.T) {
 	}
 }
 
-func must(t *rapid.T, err error) {
+func succeed(t *rapid.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-// Package ability has the optional methods that the parts of the client port find on each other by
+// Package ability has the optional methods that the parts of a server find on each other by
 // type assertion, because the released interfaces between them cannot grow. A missing method would
 // switch its feature off silently. So both sides name these types, and each implementer has the
 // compiler check its methods with a blank variable.
@@ -42,6 +42,10 @@ type SpaceAsker interface {
 
 // LiveMover is a v3.Etcd3 that tells a live move from a stopped move whose last member has not started.
 type LiveMover interface{ Migrating() bool }
+
+// Carrier is a raft.Transport that knows whether entries are still on their way to a member. Carries must
+// not block. It must become false when no more entries are sent, whether or not they have arrived.
+type Carrier interface{ Carries(to uint64) bool }
 
 // DepartureTeller is a response of package front, whose requests have a context that never ends.
 type DepartureTeller interface {

@@ -11,6 +11,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/compat"
+	"pando/internal/conn/ability"
 	"pando/internal/peers/peer"
 	"pando/internal/wait"
 	"pando/raft"
@@ -25,6 +26,8 @@ func (l *Links) Send(ms []*raftpb.Message) {
 		t.Send(ms)
 	}
 }
+
+var _ ability.Carrier = (*Links)(nil)
 
 // Carries tells the engine whether entries are still on their way to a member.
 func (l *Links) Carries(to uint64) bool {
