@@ -241,3 +241,10 @@ func randomSemicolons(random *rand.Rand, index uint64) keyRequest {
 	path := url.URL{Path: "/v2/keys" + keyPath(random)}
 	return keyRequest{method: pick(random, "PUT", "PUT", "POST"), target: path.EscapedPath(), form: form, content: formType}
 }
+
+// differsInEtcd33 reports whether etcd 3.3 may respond differently from 2.3.8. It closes a new connection
+// whose first line exceeds 4096 bytes, and redirects an unclean path even for OPTIONS.
+func (r keyRequest) differsInEtcd33() bool {
+	path, _, _ := strings.Cut(r.target, "?")
+	return len(r.target) > 4000 || (r.method == http.MethodOptions && uncleanPath.MatchString(path))
+}

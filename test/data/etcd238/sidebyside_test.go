@@ -72,8 +72,8 @@ func (s *sideBySide) round() {
 	}
 	for range 20 + s.random.IntN(200) {
 		r := randomKeyRequest(s.random, index)
-		if s.etcd33 && len(r.target) > 4000 {
-			continue // etcd 3 closes a new connection whose first line exceeds 4096 bytes
+		if s.etcd33 && r.differsInEtcd33() {
+			continue
 		}
 		index = s.ask(r)
 		if s.etcd33 && s.random.IntN(5) == 0 {
