@@ -60,7 +60,8 @@ type gateway struct {
 // Gateway answers requests in JSON, also over WebSocket. Its caller keeps pages of other sites away.
 func (s *Server) Gateway() http.Handler {
 	g := &gateway{core: s.core, rpc: s.rpc, sockets: s.sockets, mux: runtime.NewServeMux(
-		runtime.WithLegacyHeaderMatching(), // Grpc-Metadata-Token and the like
+		runtime.WithLegacyHeaderMatching(),      // Grpc-Metadata-Token and the like
+		runtime.WithDisableHTTPMethodOverride(), // an override would consume the body as a form
 		runtime.WithMetadata(keepUnprintable),
 		runtime.WithMetadata(s.callers.passOnJSON),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, &asEtcd35{runtime.JSONPb{

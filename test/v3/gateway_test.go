@@ -72,7 +72,7 @@ func TestEveryPrefixHasTheSameRules(t *testing.T) {
 	protect(t, c)
 	ann, err := c.Authenticate(server.Context(t), "ann", "annpw")
 	must.Succeed(t, err)
-	const hers = `{"key":"YS8x"}`
+	const hers, form = `{"key":"YS8x"}`, "application/x-www-form-urlencoded; charset=utf-8"
 	asAnn := func(header ...string) []string { return append(header, "Authorization", ann.Token) }
 	for _, r := range []struct {
 		body   string
@@ -88,6 +88,7 @@ func TestEveryPrefixHasTheSameRules(t *testing.T) {
 		// The defaults of the gateway's library differ in the following cases.
 		{hers, []string{"Grpc-Metadata-Authorization", ann.Token}, 200, "revision"},
 		{hers, asAnn("Grpc-Timeout", "0S"), 200, "revision"},
+		{hers, asAnn("X-HTTP-Method-Override", "POST", "Content-Type", form), 200, "revision"},
 		{hers, asAnn("X-Forwarded-For", "é, 192.0.2.1"), 500, "non-printable"},
 		{hers, []string{"Authorization", "é"}, 500, "non-printable"},
 	} {
