@@ -184,7 +184,7 @@ fuzz: ## every fuzz target for FUZZTIME
 	done
 
 # docs/dev/dependencies.md says why these modules stay at the versions that other modules require.
-HELD_MODULES = go.etcd.io/raft/v3 go.etcd.io/bbolt github.com/olekukonko/ll
+HELD_MODULES = go.etcd.io/raft/v3 go.etcd.io/bbolt github.com/olekukonko/ll github.com/spf13/pflag github.com/dustin/go-humanize
 LINKED_MODULES = $(sort $(shell go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}' .))
 .PHONY: update
 update: ## raises the modules that the binary links to their newest versions; needs only the Go proxy
