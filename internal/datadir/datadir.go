@@ -12,7 +12,7 @@
 //	    forced               the last start had --force-new-cluster
 //	    comparison.json      how the members differ
 //	    backups.json         the series of the scheduled backups
-//	    condemned            why the member has asked for its repair
+//	    condemned            why the member has asked for its repair, or that it is an old copy
 //	    discarded-*          uncommitted entries that a leader has replaced
 //	    replaced-*/          data directories with what a leader's snapshot has replaced
 //	member.damaged/          the files that the last repair has replaced

@@ -14,6 +14,7 @@
 //	first.go         moment 2; join.go for an existing cluster, discovery.go for --discovery
 //	bucket.go        --restore at moment 1, and no empty cluster where a bucket has backups
 //	unreplicated.go  how an only voter knows at moment 3 that it is an old copy
+//	oldcopy.go       what becomes of an old copy that later members have found
 //	repair.go        moment 4
 //	disks.go         looking at the disks again
 //	takeover.go      what refuses a directory of etcd 3, before it is touched

@@ -33,7 +33,8 @@ func (s *Start) forceOnce() {
 }
 
 // noteForce durably records whether this start had the flag. The flag also ends the probation of a
-// lone founder for good. The data directory is locked.
+// lone founder for good. And if a force drops no voter, only this record tells the member from an old
+// copy. The data directory is locked.
 func (s *Start) noteForce() {
 	var err error
 	if file := s.Journal.StateFile(datadir.Forced); s.forceFlag {
@@ -41,7 +42,9 @@ func (s *Start) noteForce() {
 	} else {
 		err = file.Remove()
 	}
-	if err == nil && s.forceFlag && s.Mark.OnProbation() {
+	endsProbation := s.forceFlag && s.Mark.OnProbation()
+	keepsVoters := s.Config.ForceNewCluster && !s.dropsVote
+	if err == nil && (endsProbation || keepsVoters) {
 		err = s.Journal.KeepFounding(s.Mark.String())
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"go.uber.org/zap"
 
@@ -41,6 +42,7 @@ type Start struct {
 	log       *zap.Logger
 	dirs      []*datadir.Held
 	forceFlag bool // the settings have --force-new-cluster
+	dropsVote bool // that flag has removed another voter at this start
 	noRepair  string
 	owner     datadir.Kind // Foreign if the directory has neither a member nor a proxy
 	founds    bool         // it makes the log of a new cluster
@@ -113,6 +115,7 @@ func (s *Start) Hooks(n Network, tree *store.Store) raft.Config {
 		Hidden:         func(member uint64) bool { return s.ReturnedDisk(member) != nil },
 		BeforeTakeOver: func(database string) error { return s.beforeTakeOver(s.life, n, database) },
 		BeforeForce: func(c recovery.Abandoned) error {
+			s.dropsVote = !slices.Equal(c.Voters, []uint64{c.MemberID})
 			_, restored := tree.Members()
 			return s.checkForce(s.life, n.Peers, c, restored())
 		},

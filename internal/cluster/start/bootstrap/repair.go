@@ -105,6 +105,8 @@ func (s *Start) recordedDamage() error {
 	switch refounded := s.Journal.RecordedRefounding(); {
 	case refounded != nil && !s.Config.ForceNewCluster:
 		return refounded
+	case s.Journal.RecordedCause() == oldCopy && !s.Config.ForceNewCluster:
+		return s.oldCopyError()
 	case s.Config.ForceNewCluster || !s.Config.Repair:
 		return s.Journal.RecordCause("")
 	case s.Journal.RecordedCause() == repair.Rollback:

@@ -67,7 +67,7 @@ func (m *Monitor) plan(self peer.Identity, leaderless bool, tips []string) *call
 		c.urls, c.witnesses = c.routes[others[0]], c.routes[others[0]]
 	}
 	// The twin of a lone voter would lead too, and perhaps no other member could tell.
-	if m.votesAlone() {
+	if votesAlone(m.member) {
 		c.urls = slices.Concat(c.urls, m.location.Former)
 	}
 	needsGrounds := self.Blank && leaderless // for its campaign, even if it is the only member

@@ -16,5 +16,6 @@
 //	answer.go   the reply to another member's greeting
 //	unknown.go  greeting a sender that the log does not name
 //	lookout.go  how a single server learns of its earlier cluster
+//	oldcopy.go  how a sole voter learns that its cluster has continued without it
 //	report.go   what the log says
 package rollcall

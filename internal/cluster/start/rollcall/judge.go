@@ -46,8 +46,9 @@ func (a answers) refusal(dir string) error {
 			"cluster, drop --join and give --data-dir", a.TokenAcceptedAt, dir)
 	case len(twins) == 0 && a.ahead() != "":
 		return fmt.Errorf("%s is an old copy: the member at %s has later writes, which this one would "+
-			"drop. Start the newer copy of this member. If that is lost, start the other member with "+
-			"--force-new-cluster", dir, a.ahead())
+			"drop. If the other members have a leader, move this member's directory aside, and start it with "+
+			"--join TOKEN in place of --init. Otherwise start the newer copy of this member. Only if that copy is "+
+			"lost, and the others cannot elect a leader, start the other member with --force-new-cluster", dir, a.ahead())
 	}
 	return nil
 }

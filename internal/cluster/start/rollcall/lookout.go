@@ -12,7 +12,6 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/config"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/host/netaddr"
@@ -44,12 +43,17 @@ const (
 //   - While the server listens before it first serves, it gives way to any earlier cluster.
 //   - Once it has served, it gives way only to a cluster with its own ID.
 //   - Once it is established, it only warns.
+//
+// The same calls show a sole voter that it runs on an old copy of its data: see oldcopy.go.
 type Lookout struct {
 	start  *bootstrap.Start
 	member Member
 	calls  <-chan peer.Stranger
 	client peer.Client
 	log    *zap.Logger
+
+	markAtStart string    // "" for a directory from etcd, to which this process gives a new mark
+	replayed    time.Time // screen sets it before the first inquiry
 
 	listened chan struct{} // unbuffered and never closed: Listen sends, and Run receives
 	last     atomic.Pointer[claim]
@@ -58,15 +62,16 @@ type Lookout struct {
 
 // claim is a call from a member of the earlier cluster.
 type claim struct {
-	from   peer.Member
-	sameID bool // that cluster has the ID of this server's cluster
-	at     time.Time
+	from      peer.Member
+	refounded bool // that cluster has the ID of this server's cluster, but not its mark
+	outdates  bool // this server is an old copy of a member of that cluster
+	at        time.Time
 }
 
 // NewLookout returns the Lookout of a member whose log is open. calls are those that the member refuses.
 func NewLookout(start *bootstrap.Start, member Member, calls <-chan peer.Stranger, client peer.Client, log *zap.Logger) *Lookout {
 	return &Lookout{
-		start: start, member: member, calls: calls, client: client, log: log,
+		start: start, member: member, calls: calls, client: client, log: log, markAtStart: start.Mark.String(),
 		listened: make(chan struct{}), seldom: rate.Sometimes{Interval: repeatAfter},
 	}
 }
@@ -96,7 +101,7 @@ func (l *Lookout) listensFirst() bool {
 	return mayHavePeers && l.start.Mark.FoundedAlone() && !l.established()
 }
 
-// Run returns a *repair.Refounded if the server has to give way, and nil when ctx ends.
+// Run returns why the server has to give way, or nil when ctx ends.
 func (l *Lookout) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	claims := make(chan claim) // never closed
@@ -111,7 +116,11 @@ func (l *Lookout) Run(ctx context.Context) error {
 		case <-l.listened:
 			listening = false
 		case c := <-claims:
-			if listening || (c.sameID && !l.established()) {
+			if c.outdates {
+				l.log.Warn("this server's cluster has continued without it", zap.Strings("caller", c.from.PeerURLs))
+				return l.start.RecordOldCopy()
+			}
+			if listening || (c.refounded && !l.established()) {
 				return &repair.Refounded{Caller: c.from}
 			}
 			l.report(c)
@@ -126,8 +135,12 @@ func (l *Lookout) Run(ctx context.Context) error {
 func (l *Lookout) screen(ctx context.Context, claims chan<- claim) {
 	var inquiries sync.WaitGroup
 	defer inquiries.Wait()
+	if !wait.For(ctx, l.member.Replayed()) {
+		return
+	}
+	l.replayed = time.Now()
 	recent := map[uint64]time.Time{}
-	for wait.For(ctx, l.member.Replayed()) {
+	for {
 		var caller peer.Stranger
 		select {
 		case caller = <-l.calls:
@@ -136,17 +149,20 @@ func (l *Lookout) screen(ctx context.Context, claims chan<- claim) {
 		}
 		maps.DeleteFunc(recent, func(_ uint64, at time.Time) bool { return time.Since(at) >= unknownPause })
 		_, checked := recent[caller.ID]
-		if checked || len(recent) == maxInquiries || !l.servesAlone() {
+		if checked || len(recent) == maxInquiries {
+			continue
+		}
+		if !l.servesAlone() && !l.mayBeOldCopy() {
 			continue
 		}
 		recent[caller.ID] = time.Now()
 		inquiries.Go(func() {
-			earlier, sameID := l.isFromEarlierCluster(ctx, caller)
-			if !earlier || !l.servesAlone() { // the caller may have been added while it was asked
+			c, counts := l.inquire(ctx, caller)
+			if !counts {
 				return
 			}
 			select {
-			case claims <- claim{caller.Member, sameID, time.Now()}:
+			case claims <- c:
 			case <-ctx.Done():
 			}
 		})
@@ -155,12 +171,13 @@ func (l *Lookout) screen(ctx context.Context, claims chan<- claim) {
 
 // report shows a claim in the log and in the member's status.
 func (l *Lookout) report(c claim) {
+	c.at = time.Now()
 	l.last.Store(&c)
 	l.seldom.Do(func() {
 		l.log.Warn("a member of an earlier cluster at "+l.EarlierCluster()+" takes this server for its peer. "+
 			"This server keeps serving its own keys (docs/reference/troubleshooting.md#two-clusters)",
-			logmark.Advice("If that cluster was abandoned, stop its members. To rejoin it instead, stop this server, move "+
-				"its directory aside, list all members in --initial-cluster, and add --initial-cluster-state existing and --repair"))
+			logmark.Advice("If that cluster was abandoned, stop its members. To rejoin it instead, stop this server. Then "+
+				l.start.RejoinAdvice()))
 	})
 }
 
@@ -184,26 +201,41 @@ func (l *Lookout) established() bool {
 	return longInUse || !s.MayHaveLostData() || s.Journal.KeepsFounding(s.Mark.String())
 }
 
-// isFromEarlierCluster reports whether the caller's cluster has had this server as a member. Another mark
-// under the same cluster ID shows that. But a cluster with etcd has no mark, and a restored cluster
-// has another ID, so any other caller is asked for its members.
-func (l *Lookout) isFromEarlierCluster(ctx context.Context, caller peer.Stranger) (earlier, sameID bool) {
-	if caller.OtherFounding {
-		return len(caller.PeerURLs) > 0, true
+// inquire reports whether the caller's cluster has had this server as a member. Another mark under the
+// same cluster ID shows that. But a cluster with etcd has no mark, and a restored cluster has another
+// ID, so any other caller is asked for its members.
+func (l *Lookout) inquire(ctx context.Context, caller peer.Stranger) (c claim, counts bool) {
+	c = claim{from: caller.Member, refounded: caller.OtherFounding}
+	markIsNew := l.markAtStart == "" && l.mayBeOldCopy() // so another mark shows nothing
+	if caller.OtherFounding && !markIsNew {
+		return c, len(caller.PeerURLs) > 0 && l.servesAlone()
 	}
-	// A list with a member that this server has removed is from its own past, as after --force-new-cluster.
-	removed := func(m peer.Member) bool { return l.member.View().Removed(m.ID) }
 	for _, r := range l.client.GreetAll(ctx, greetTimeout, caller.PeerURLs, peer.Greeting{}) {
-		if len(r.Members) > 1 && !slices.ContainsFunc(r.Members, removed) && hasRunIn(r, l.start.Config) {
-			return true, r.Cluster == l.member.Status().ClusterID
+		if l.isListedIn(r) {
+			sameMark := r.Mark != "" && r.Mark == l.markAtStart
+			c.refounded = r.Cluster == l.member.Status().ClusterID && !sameMark
+			c.outdates = l.mayBeOldCopy() && l.isOutdatedBy(r)
+			return c, c.outdates || l.servesAlone() // the caller may have been added while it was asked
 		}
 	}
-	return false, false
+	return c, false
 }
 
-// hasRunIn reports whether a reply lists a member that has run under this member's name and peer URLs.
-func hasRunIn(r peer.Reply, cfg *config.Config) bool {
+// isListedIn reports whether a reply names this server among other members. A list with a member that
+// this server has removed is from its own past, as after --force-new-cluster, and does not count.
+func (l *Lookout) isListedIn(r peer.Reply) bool {
+	cfg, view := l.start.Config, l.member.View()
+	removed := func(m peer.Member) bool { return view.Removed(m.ID) }
+	if len(r.Members) < 2 || slices.ContainsFunc(r.Members, removed) {
+		return false
+	}
+	own, _ := view.Member(l.member.Status().MemberID) // the flags need not have the member's address
+	return hasRunIn(r, cfg.Name, cfg.AdvertisePeer) || hasRunIn(r, cfg.Name, own.PeerURLs)
+}
+
+// hasRunIn reports whether a reply lists a member that has run under a name and peer URLs.
+func hasRunIn(r peer.Reply, name string, urls []string) bool {
 	return slices.ContainsFunc(r.Members, func(m peer.Member) bool {
-		return m.Name == cfg.Name && m.IsAt(cfg.AdvertisePeer) && len(m.ClientURLs) > 0
+		return m.Name == name && m.IsAt(urls) && len(m.ClientURLs) > 0
 	})
 }

@@ -133,7 +133,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	defer m.process.Store(nil)
 	m.report.calmUntil = time.Now().Add(startPatience)
 	patience := leaderPatience * m.cfg.Election
-	if m.cfg.SelfManaged() && m.votesAlone() && len(m.links.Routes()) > 0 {
+	if m.cfg.SelfManaged() && votesAlone(m.member) && len(m.links.Routes()) > 0 {
 		m.unreplicated = m.start.Unreplicated(m.member.View().Index, m.member.Status().Term)
 	}
 	var tips []string
@@ -224,9 +224,7 @@ func (m *Monitor) identity() (self peer.Identity, ok bool) {
 	}, true
 }
 
-func (m *Monitor) votesAlone() bool {
-	return slices.Equal(m.member.Voters(), []uint64{m.member.Status().MemberID})
-}
+func votesAlone(m Member) bool { return slices.Equal(m.Voters(), []uint64{m.Status().MemberID}) }
 
 // pass lets the start continue, and connects the member if it takes part in raft.
 func (m *Monitor) pass(takesPart bool) {
@@ -235,7 +233,7 @@ func (m *Monitor) pass(takesPart bool) {
 		m.start.Replicating()
 		m.links.Connect()
 	}
-	if (m.connected || m.votesAlone()) && m.location.Missing == "" {
+	if (m.connected || votesAlone(m.member)) && m.location.Missing == "" {
 		m.active.Store(true)
 	}
 	if !wait.Closed(m.checked) {

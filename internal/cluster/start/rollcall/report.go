@@ -80,7 +80,7 @@ func (r *report) otherCluster(other peer.Reply, self peer.Identity, cfg *config.
 	}
 	text := fmt.Sprintf("%s answers as a member of %s, and is ignored: its data is not that in %s", other.At, what, cfg.DataDir)
 	advice := zap.Skip()
-	if self.Blank && hasRunIn(other, cfg) { // the flags do not give the IDs of a restored or grown cluster
+	if self.Blank && hasRunIn(other, cfg.Name, cfg.AdvertisePeer) { // the flags do not give the IDs of a restored or grown cluster
 		text += ". This member has run in that cluster"
 		advice = logmark.Advice("To rejoin it, stop this member, move its directory aside, and start it with --repair")
 	} else if other.Cluster != self.Cluster && !cfg.SelfManaged() {

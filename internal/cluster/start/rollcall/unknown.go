@@ -57,6 +57,9 @@ func (m *Monitor) admit(ctx context.Context, sender peer.Member) error {
 	if !running || m.links.Routes()[sender.ID] != nil {
 		return nil
 	}
+	if votesAlone(m.member) && !self.Blank { // nobody can have joined without this member
+		return nil
+	}
 	err := errors.New("no member of this cluster answers at its peer URLs")
 	for _, r := range m.client.GreetAll(ctx, greetTimeout, sender.PeerURLs, peer.Greeting{}) {
 		if !self.SameCluster(r.Identity) {
