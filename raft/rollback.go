@@ -180,7 +180,8 @@ func (c *rollbackCheck) allows(candidate logEnd, voters []uint64, v *liveness) b
 	})
 }
 
-// askForLogEnds is called by each tick.
+// askForLogEnds is called by each tick. It also asks the voters that have replied, because a reply can
+// be older than its sender's rollback.
 func (g *logChecks) askForLogEnds() {
 	c := g.rollbackCheck
 	if c == nil || g.replaying() {
@@ -194,7 +195,7 @@ func (g *logChecks) askForLogEnds() {
 		return
 	}
 	for _, id := range g.conf.GetVoters() {
-		if _, known := c.ends[id]; !known && id != g.self && g.compat.isPando(id) {
+		if id != g.self && g.compat.isPando(id) {
 			g.tellLogEnd(id, false)
 		}
 	}
@@ -250,7 +251,7 @@ func (g *logChecks) withholdsVote(m *raftpb.Message) bool {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
 		handedOver := len(m.GetContext()) > 0 // by a leader, which has sent all its entries
 		return !handedOver && !g.rollbackCheck.allows(endIn(m), g.conf.GetVoters(), &g.liveness)
-	case raftpb.MsgPreVoteResp:
+	case raftpb.MsgPreVoteResp, raftpb.MsgTimeoutNow: // either would make this member a candidate
 		return !m.GetReject() && !g.rollbackCheck.allows(g.storage.end(), g.conf.GetVoters(), &g.liveness)
 	}
 	return false

@@ -113,16 +113,36 @@ func TestHeartbeatEndsAStormOfProbes(t *testing.T) {
 // A request for a vote may outlive the log that it describes. If the others waited for that log,
 // they would give up in the end, and could then elect the shortest log.
 func TestNobodyWaitsForALogThatItsCandidateHasLost(t *testing.T) {
+	electsDespiteStaleReport(t, raftpb.MsgPreVote, 0)
+}
+
+// A reply about the end of a log may outlive that log too, and arrive after the current reply.
+func TestNobodyWaitsForALogThatItsVoterHasLost(t *testing.T) {
+	electsDespiteStaleReport(t, raftpb.MsgHeartbeatResp, 500*time.Millisecond)
+}
+
+// electsDespiteStaleReport restarts a cluster. After a delay, a message tells the others of an entry that
+// its sender no longer has. They have to elect a leader before their patience ends.
+func electsDespiteStaleReport(t *testing.T, kind raftpb.MessageType, delay time.Duration) {
 	s, _, lost := calmCluster(t, func(p *simPlan) { p.cautious = true })
 	end := lost.node.loop.storage.end()
+	s.net.drops = func(m *raftpb.Message) bool { // a new campaign would overwrite the stale report
+		return m.GetType() == raftpb.MsgPreVote && m.GetFrom() == lost.id
+	}
 	for _, m := range s.members {
 		m.crash(false)
 	}
 	for _, m := range s.members {
 		m.start()
+	}
+	s.pass(delay)
+	if s.leader() != nil {
+		t.Fatal("the election has come before the stale report")
+	}
+	for _, m := range s.members {
 		if m != lost {
 			m.deliver(&raftpb.Message{
-				Type: raftpb.MsgPreVote.Enum(), From: &lost.id, To: &m.id, Term: new(end.term + 1),
+				Type: &kind, From: &lost.id, To: &m.id, Term: new(end.term + 1),
 				LogTerm: &end.term, Index: new(end.index + 1), RejectHint: new(takesRestricted),
 			})
 		}
@@ -130,6 +150,33 @@ func TestNobodyWaitsForALogThatItsCandidateHasLost(t *testing.T) {
 	s.within(4*time.Second, "an election", func() bool { return s.leader() != nil })
 	if s.check.violation != "" {
 		t.Error(s.check.violation)
+	}
+}
+
+// A handover skips the pre-vote, and may reach a starting member before the first heartbeat does. The
+// member accepts the handover only if it still has the entries that it has acknowledged.
+func TestHandoverToAMemberThatHasJustStarted(t *testing.T) {
+	for _, rolledBack := range []bool{false, true} {
+		s, lead, heir := calmCluster(t, func(p *simPlan) { p.cautious = true })
+		lagging, image := s.members[heir.id%3], copyOf(heir.disk)
+		s.net.drops = func(m *raftpb.Message) bool {
+			if m.GetTo() == lagging.id {
+				return m.GetType() == raftpb.MsgApp
+			}
+			return m.GetType() == raftpb.MsgHeartbeat
+		}
+		lead.writesWithin(time.Second)
+		heir.crash(false)
+		if rolledBack {
+			newRepairs(s).install(heir, image)
+		}
+		heir.start()
+		s.pass(200 * time.Millisecond)
+		lead.ask(func() { lead.node.loop.handover.transferTo(heir.id) })
+		s.pass(100 * time.Millisecond)
+		if lead.leads() != rolledBack || heir.leads() == rolledBack {
+			t.Errorf("rolled back: %t. %s\n%s", rolledBack, s.check.violation, s.describeMembers())
+		}
 	}
 }
 

@@ -37,6 +37,13 @@ type repairs struct {
 	forfeited bool                // one of them has gone back on its promises
 }
 
+func newRepairs(s *simulation) *repairs {
+	return &repairs{
+		s: s, urls: map[uint64]string{}, waiting: map[uint64]rules.Request{},
+		vacancies: map[uint64]rules.Vacancy{}, copies: map[uint64]diskCopy{}, forgotten: map[uint64]promises{},
+	}
+}
+
 // diskCopy is files by their names.
 type diskCopy map[string][]byte
 
@@ -293,10 +300,7 @@ func newRepairSimulation(rng *rand.Rand, plan simPlan) *simulation {
 	plan.members, plan.clients, plan.cautious = 3+2*rng.IntN(2), 1+rng.IntN(3), true
 	plan.faults, plan.halves, plan.stalls, plan.duration, plan.loss = nil, false, false, 30*time.Second, plan.loss/8
 	s := newSimulation(rng, plan)
-	r := &repairs{
-		s: s, urls: map[uint64]string{}, waiting: map[uint64]rules.Request{},
-		vacancies: map[uint64]rules.Vacancy{}, copies: map[uint64]diskCopy{}, forgotten: map[uint64]promises{},
-	}
+	r := newRepairs(s)
 	for _, f := range []fault{r.damage, r.damage, r.damage, r.damage, crashOne, partition, cutOneWay, handOver} {
 		s.plan.faults = append(s.plan.faults, func(s *simulation) {
 			if s.now > r.quiet {
