@@ -23,6 +23,7 @@ type simMember struct {
 
 	program      program
 	exchanged    time.Duration // when it can first connect; 0 if the machine has never had another
+	rolledBack   time.Duration // no message that was sent before then reaches it
 	slowApply    time.Duration // what its state machine needs for a batch
 	linkDelay    time.Duration // what each message to it takes in addition
 	hung         bool          // its disk does not answer

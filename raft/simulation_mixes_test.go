@@ -32,6 +32,8 @@ var mixes = []mix{
 	{"broad", newSimulation},
 	{"slow returns", narrow(slowReturn, slowReturn, slowReturn, addMember, fullDisk, handOver)},
 	{"emptied disks", narrow(emptyDisk)},
+	{"rollbacks", newRollbackSimulation},
+	{"rollbacks", newRollbackSimulation},
 }
 
 func narrow(faults ...fault) func(*rand.Rand, simPlan) *simulation {

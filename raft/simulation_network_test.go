@@ -143,7 +143,7 @@ func (s *simulation) arrive(p packet) {
 	to := s.member(link[1])
 	to.after(0, func() {
 		from := s.member(link[0])
-		if p.sent <= max(from.exchanged, to.exchanged) || !to.admits(from) { // a connection ends with its program
+		if p.sent <= max(from.exchanged, to.exchanged, to.rolledBack) || !to.admits(from) { // a connection ends with its program
 			return
 		}
 		msg := &raftpb.Message{}

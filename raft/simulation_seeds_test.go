@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -40,13 +41,29 @@ func simulate(t *testing.T, seed uint64, traced bool) (s *simulation) {
 
 func mixOf(seed uint64) mix { return mixes[seed%uint64(len(mixes))] }
 
+var onlyMix = flag.String("mix", "", "TestSimulation skips the seeds of all other mixes")
+
+// seedsFrom returns the first so many seeds that -mix allows.
+func seedsFrom(t *testing.T, first, count uint64) (seeds []uint64) {
+	allowed := func(m mix) bool { return *onlyMix == "" || m.name == *onlyMix }
+	if !slices.ContainsFunc(mixes, allowed) {
+		t.Fatalf("there is no mix %q", *onlyMix)
+	}
+	for seed := first; uint64(len(seeds)) < count; seed++ {
+		if allowed(mixOf(seed)) {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
+}
+
 func TestSimulation(t *testing.T) {
 	first, seeds := fromEnvironment(t, "PANDO_SIMULATION_SEED", 1), fromEnvironment(t, "PANDO_SIMULATION_SEEDS", 66)
 	t.Logf("%d seeds from %d on", seeds, first)
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and collecting it often costs a fifth
 	times, inSeeds := map[string]int{}, map[string]int{}
 	ran, excuses := 0, 0 // -run may choose some of the seeds
-	for seed := first; seed < first+seeds; seed++ {
+	for _, seed := range seedsFrom(t, first, seeds) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			ran++
 			for rule, n := range checkSeed(t, seed) {
@@ -73,8 +90,11 @@ func TestSimulation(t *testing.T) {
 			t.Errorf("docs/dev/raft.md has no entry for the rule %q", rule)
 		}
 	}
+	if ran < seedsForEveryRule || *onlyMix != "" {
+		return
+	}
 	for _, rule := range documented {
-		if times[rule] == 0 && ran >= seedsForEveryRule {
+		if times[rule] == 0 {
 			t.Errorf("the rule %q has never fired", rule)
 		}
 	}
