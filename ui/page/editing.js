@@ -34,6 +34,7 @@ class Editing {
   interrupted = false; // a sign-in has hidden the unsaved text
   saves = 0;
   index = 0; // of the newest event or read
+  missed = false; // events were missed, so a restore may have brought an older value back
 
   /** @param {Api} api @param {string} name */
   constructor(api, name) {
@@ -102,7 +103,10 @@ class Editing {
       this.later = event;
       return;
     }
-    if (modifiedIndex <= ((this.theirs ?? this.node)?.modifiedIndex ?? 0)) return;
+    const known = (this.theirs ?? this.node)?.modifiedIndex ?? 0;
+    const restored = this.missed && (modifiedIndex < known || this.gone);
+    this.missed = false;
+    if (modifiedIndex <= known && !restored) return;
     if (removed(event) || dir) {
       if (this.gone) return;
       const how = event.action === 'expire' ? 'has expired' : 'was removed';
@@ -161,6 +165,7 @@ class Editing {
     const { draft } = this;
     this.doubts.clear();
     this.indented = false;
+    this.missed = false;
     this.saves++;
     this.show(node, 'Saved.');
     if (draft !== sent) this.set({ draft, note: 'Saved, except what you have typed since.' });
@@ -189,6 +194,10 @@ class Editing {
 
 /** @type {Set<Editing>} */
 const all = new Set(); // the key that is shown, and those that any user has left with unsaved text
+
+listen(({ action }) => {
+  if (action === 'missed') all.forEach((edit) => edit.set({ missed: true, index: 0 }));
+});
 
 // editingOf returns the state of a key. Unsaved text is still there when its user comes back, or has signed in meanwhile.
 /** @param {Api} api @param {string} name */
