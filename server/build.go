@@ -257,7 +257,7 @@ func (p *parts) connect() error {
 	})
 	p.run(p.forks.Run)
 	err := p.links.Start(links.Options{
-		Network: p.options.Network, Failure: p.failureForPeers,
+		Network: p.options.Network, Failure: p.failureForPeers, Checked: p.rollCall.Checked(),
 		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker, Forks: p.forks,
 		Vetoes: []links.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
 	})

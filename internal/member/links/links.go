@@ -38,6 +38,7 @@ type Options struct {
 	TLS     *tlsconfig.Source // for https peer URLs
 	Network host.Network      // nil except in tests
 	Joined  []store.Member    // members that the log may not name yet
+	Checked <-chan struct{}   // closed when a roll call has found nothing against this member
 	Etcd3   Etcd3
 	Checker Checker
 	Forks   Forks

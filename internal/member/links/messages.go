@@ -21,10 +21,16 @@ import (
 
 // Send implements raft.Transport.
 func (l *Links) Send(ms []*raftpb.Message) {
-	if t := l.transport.Load(); t != nil {
+	if t := l.transport.Load(); t != nil && !l.awaitsRollCall() {
 		l.countSent(ms)
 		t.Send(ms)
 	}
+}
+
+// awaitsRollCall reports whether this member is a sole voter that may be an old copy. Its learners may
+// be a quorum by now, and its entries would make them exit because of a fork.
+func (l *Links) awaitsRollCall() bool {
+	return !wait.Closed(l.o.Checked) && slices.Equal(l.m.Voters(), []uint64{l.m.MemberID()})
 }
 
 var _ ability.Carrier = (*Links)(nil)

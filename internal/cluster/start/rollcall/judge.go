@@ -18,6 +18,8 @@ type answers struct {
 	Replies []peer.Reply
 	// Unreplicated is nil unless the only voter has yet to reach a replica.
 	Unreplicated *bootstrap.Position
+	// Rejoin is the advice for an old copy.
+	Rejoin string
 	// MayBeUnmounted says that most voters have not had another mark for as long as mountPatience.
 	MayBeUnmounted bool
 	// TokenAcceptedAt is the address of another cluster that accepts the token of --join.
@@ -46,9 +48,9 @@ func (a answers) refusal(dir string) error {
 			"cluster, drop --join and give --data-dir", a.TokenAcceptedAt, dir)
 	case len(twins) == 0 && a.ahead() != "":
 		return fmt.Errorf("%s is an old copy: the member at %s has later writes, which this one would "+
-			"drop. If the other members have a leader, move this member's directory aside, and start it with "+
-			"--join TOKEN in place of --init. Otherwise start the newer copy of this member. Only if that copy is "+
-			"lost, and the others cannot elect a leader, start the other member with --force-new-cluster", dir, a.ahead())
+			"drop. If the other members have a leader, %s. Otherwise start the newer copy of this member. "+
+			"Only if that copy is lost, and the others cannot elect a leader, start the other member with "+
+			"--force-new-cluster", dir, a.ahead(), a.Rejoin)
 	}
 	return nil
 }

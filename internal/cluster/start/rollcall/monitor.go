@@ -133,7 +133,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	defer m.process.Store(nil)
 	m.report.calmUntil = time.Now().Add(startPatience)
 	patience := leaderPatience * m.cfg.Election
-	if m.cfg.SelfManaged() && votesAlone(m.member) && len(m.links.Routes()) > 0 {
+	if !m.start.Mark.Blank() && votesAlone(m.member) && len(m.links.Routes()) > 0 {
 		m.unreplicated = m.start.Unreplicated(m.member.View().Index, m.member.Status().Term)
 	}
 	var tips []string

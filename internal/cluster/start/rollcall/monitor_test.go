@@ -2,6 +2,7 @@ package rollcall
 
 import (
 	"context"
+	"net/http"
 	"testing"
 
 	"pando/fsys"
@@ -56,6 +57,34 @@ func TestGreetingIsCalledBack(t *testing.T) {
 	twin.Cluster++
 	if r := greet(twin); r.Member != 1 || r.CalledBack {
 		t.Errorf("the reply to another cluster: %+v", r)
+	}
+}
+
+// doorman counts the members that are let in.
+type doorman struct {
+	Links
+	admitted int
+}
+
+func (d *doorman) Introduce(uint64, []string) { d.admitted++ }
+
+// A sole voter has no leader just before its election, so it greets an abandoned peer that calls then.
+func TestSoleVoterAdmitsNobodyUnlessItIsBlank(t *testing.T) {
+	hosts := inprocess.Hosts{}
+	m := monitorOf(t, inprocess.Serving(t), hosts)
+	door := &doorman{Links: m.links}
+	m.links = door
+	m.process.Store(&process{})
+	caller := peer.Member{ID: 2, PeerURLs: []string{"http://caller.invalid:2380"}}
+	reply := peer.Reply{Members: []peer.Member{{ID: 1}, caller}}
+	reply.Cluster, reply.Member = m.member.Status().ClusterID, caller.ID
+	hosts["caller.invalid:2380"] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { peer.Respond(w, reply) })
+	for want, blank := range []bool{false, true} {
+		m.start.Mark.SetBlank(blank)
+		inprocess.Must(t, m.admit(t.Context(), caller))
+		if door.admitted != want {
+			t.Errorf("blank: %t; %d callers were admitted, want %d", blank, door.admitted, want)
+		}
 	}
 }
 
