@@ -8,7 +8,8 @@
 // the faults on a majority of the members. Those members have to accept writes, and to expire TTLs and
 // leases.
 //
-// TestLostDisks runs a seeded sample of a table of 810 ways to lose one disk, and -cells 90 runs all. A
+// TestLostDisks runs a seeded sample of a table of 810 ways to lose one disk, and -cells 90 runs all.
+// TestReverts starts members on earlier images of their disks, and runs all its cells with the tag full. A
 // scenario that only cuts links, stops members and waits belongs in this package.
 //
 // A seed repeats the faults, but not the scheduling. PANDO_TEST_SEED is the first seed, and -lives says

@@ -71,18 +71,23 @@ func (c *cluster) add(away *member) *member {
 func (c *cluster) replace(old, away *member) *member {
 	c.note("replace", old, "without", away)
 	added := c.add(away)
-	c.members = c.without(old)
 	defer old.retire()
+	c.remove(old, added)
+	c.recover(c.without(away)...)
+	return added
+}
+
+// remove asks one member to remove another.
+func (c *cluster) remove(old, through *member) {
+	c.members = c.without(old)
 	c.await("the removal of "+old.name, func() error {
-		id := added.idOf(old)
+		id := through.idOf(old)
 		if id == "" {
 			return nil
 		}
-		text, err := added.ask("DELETE", "/v2/members/"+id, "", "")
+		text, err := through.ask("DELETE", "/v2/members/"+id, "", "")
 		return fmt.Errorf("%s, %v", text, err)
 	})
-	c.recover(c.without(away)...)
-	return added
 }
 
 // retire ends a member that was removed.

@@ -100,8 +100,8 @@ func run(t *testing.T, o options, story func(*cluster)) {
 
 // dialAsRoot connects to a self-managed member, with the certificate of root from that member's directory.
 func (c *cluster) dialAsRoot(ctx context.Context, network, address string) (net.Conn, error) {
-	i := slices.IndexFunc(c.members, func(m *member) bool { return strings.HasPrefix(address, m.ip+":") })
-	pki := enroll.DirOf(c.members[i].dir)
+	i := slices.IndexFunc(c.made, func(m *member) bool { return strings.HasPrefix(address, m.ip+":") })
+	pki := enroll.DirOf(c.made[i].dir)
 	root, err := tls.LoadX509KeyPair(pki.CertFile(ca.RootPair), pki.KeyFile(ca.RootPair))
 	if err != nil {
 		return nil, err
