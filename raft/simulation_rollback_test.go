@@ -11,11 +11,12 @@ import (
 
 // rollbacks aims at the withheld vote. A rollback does harm only while other members lag, so a minority
 // gets no appends. The faults strike around elections. After a rollback, every member runs and can
-// be reached, so no loss has an excuse.
+// be reached, so the longest log has to be elected in time.
 type rollbacks struct {
 	*repairs
-	starved []uint64 // the members that get no appends
-	ambush  *ambush  // nil unless a fault waits for its moment
+	starved  []uint64 // the members that get no appends
+	ambush   *ambush  // nil unless a fault waits for its moment
+	promised promises // by the last member that was rolled back
 }
 
 // ambush strikes the next member that sends a certain kind of message.
@@ -124,6 +125,7 @@ func (r *rollbacks) restartSome() {
 // rollBack starts a member on its image, and ends all other faults.
 func (r *rollbacks) rollBack(m *simMember) {
 	r.starved, r.ambush, r.quiet = nil, nil, math.MaxInt64
+	r.promised = r.promisesOf(m)
 	m.crash(true)
 	r.restartSome()
 	r.s.trace.add(m, "is rolled back")
@@ -144,9 +146,19 @@ func (r *rollbacks) awaitRecovery(m *simMember, protection *rollbackCheck) {
 	case m.node == nil, protection == nil:
 		r.quiet = r.s.now
 	case protection.ticks > longerPatience*m.node.loop.liveness.timeout:
-		r.s.check.fail("member %d has waited in vain for the election of the longest log", m.id)
+		r.endProtection(m)
 	default:
 		protection = m.node.loop.logChecks.rollbackCheck
 		r.s.after(50*time.Millisecond, func() { r.awaitRecovery(m, protection) })
 	}
+}
+
+// endProtection fails the run, unless a member campaigns without pre-vote. Such a member can hold up
+// any election, so a loss then has the usual excuse.
+func (r *rollbacks) endProtection(m *simMember) {
+	disrupts := func(other *simMember) bool { return other.node != nil && !other.node.loop.compat.preVote() }
+	if !slices.ContainsFunc(r.s.members, disrupts) {
+		r.s.check.fail("member %d has waited in vain for the election of the longest log", m.id)
+	}
+	r.forgotten[m.id] = r.promised
 }
