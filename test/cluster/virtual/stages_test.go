@@ -45,7 +45,7 @@ type stage struct {
 	name          string
 	members       int // that have an image
 	before, after steps
-	// exception has the words of guarantees.md that let the image keep serving, or is "".
+	// exception has the words in docs/reference/guarantees.md that let the image keep serving.
 	exception string
 }
 
