@@ -16,6 +16,9 @@ import (
 const (
 	// maxUnadmitted bounds the streams of a connection whose refusal the client has not read.
 	maxUnadmitted = 20_000
+	// maxUnanswered bounds the bytes that a client sends between two writes of the server. Flow control
+	// keeps a correct client below it. For any other client, gRPC would queue window updates without end.
+	maxUnanswered = 2 * connWindow
 	// freeMetadata is how many bytes of a call's headers are not charged. A header counts for
 	// headerOverhead more than its text, as in HTTP/2.
 	freeMetadata   = 8 << 10
@@ -79,6 +82,8 @@ type conn struct {
 	admitted int   // streams that the account counts
 	used     bool  // a frame has come, or a stream has ended, since closeIfIdle looked
 	overrun  error // why the connection has to be cut
+
+	unanswered int // bytes that were read since the last write
 }
 
 // inbound is what the client is sending on one stream.
@@ -103,6 +108,10 @@ func (c *conn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	c.mu.Lock()
 	c.in.scan(p[:n])
+	c.unanswered += n
+	if c.unanswered > maxUnanswered {
+		c.overrun = http2.ConnectionError(http2.ErrCodeFlowControl)
+	}
 	overrun := c.overrun
 	c.mu.Unlock()
 	if overrun != nil {
@@ -116,6 +125,7 @@ func (c *conn) Read(p []byte) (int, error) {
 func (c *conn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	c.out.scan(p)
+	c.unanswered = 0
 	c.mu.Unlock()
 	n, err := c.Conn.Write(p)
 	if n >= yieldAfter {

@@ -71,6 +71,28 @@ func TestARefusedRequestIsReplacedOrItsConnectionCut(t *testing.T) {
 	}
 }
 
+func TestClientThatIgnoresFlowControlIsCut(t *testing.T) {
+	frame := append([]byte{0, 0x40, 0, 0, 0, 0, 0, 0, 1}, make([]byte, 16<<10)...)
+	for _, waitsForUpdates := range []bool{true, false} {
+		b := budget.New(budget.Options{})
+		c, _ := replay(t, b, nil, 100)
+		pipe, _ := net.Pipe()
+		pipe.Close() // so that writes do not block
+		for range 3 {
+			for range connWindow / (16 << 10) {
+				c.Conn = recorded{pipe, bytes.NewReader(frame)}
+				_, _ = c.Read(frame)
+			}
+			if waitsForUpdates {
+				_ = http2.NewFramer(c, nil).WriteWindowUpdate(0, connWindow)
+			}
+		}
+		if cut := b.Usage().Cut > 0; cut == waitsForUpdates {
+			t.Errorf("waits for window updates: %t, cut: %t", waitsForUpdates, cut)
+		}
+	}
+}
+
 // FuzzFrames: no bytes panic, or keep a part of the budget beyond their connection.
 func FuzzFrames(f *testing.F) {
 	f.Add(threeStreams(), uint8(8))

@@ -36,8 +36,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 type bodyKey struct{}
 
-// body hands gRPC one message at a time, in full buffers. gRPC would read all that the client sends,
-// whether or not the handler asks for it, and take 16 KiB for each read however short.
+// body hands gRPC one message at a time, in full buffers. gRPC would read ahead
+// whether or not the handler asks for a message, and take 16 KiB for each read however short.
 type body struct {
 	arrival
 	from     io.ReadCloser
