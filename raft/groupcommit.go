@@ -6,8 +6,9 @@ import (
 )
 
 const (
-	// maxGathering bounds the time from one batch to the next while proposals wait for more.
-	maxGathering = 10 * time.Millisecond
+	// waitPerWriter is how long a batch waits for each proposal that it expects, counted from the last
+	// batch. Writes that come more slowly are not what keeps the machine busy, and would only lose.
+	waitPerWriter = 200 * time.Microsecond
 	// A batch gains little by growing beyond maxWriters proposals or maxGathered bytes.
 	maxWriters  = 64
 	maxGathered = 64 << 10
@@ -32,7 +33,8 @@ type groupCommit struct {
 // number of entries that are still under way.
 func (g *groupCommit) waits(queued, bytes, unapplied int, now time.Time) bool {
 	g.writers = min(max(g.writers, queued+unapplied), maxWriters)
-	wanted, left := g.writers*3/4, maxGathering-now.Sub(g.last)
+	wanted := g.writers * 3 / 4
+	left := time.Duration(wanted)*waitPerWriter - now.Sub(g.last)
 	switch {
 	case queued >= wanted || bytes >= maxGathered:
 	case left <= 0 || !g.saturated(now):

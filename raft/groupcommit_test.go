@@ -7,6 +7,9 @@ import (
 	"pando/fsys"
 )
 
+// maxGathering is how long a batch waits for three quarters of 64 writers.
+const maxGathering = 48 * waitPerWriter
+
 // gathering is a groupCommit that has just taken a batch of 64 writers.
 type gathering struct {
 	groupCommit
@@ -72,6 +75,21 @@ func TestWritersThatStayStopWaiting(t *testing.T) {
 		}
 		if len(g.armed) > min(writers, 4) {
 			t.Errorf("%d writers wait %d times for those that have left", writers, len(g.armed))
+		}
+	}
+}
+
+// Readers keep the machine busy, and 2,000 writes a second arrive on their own schedule.
+func TestSlowWritersStopWaiting(t *testing.T) {
+	g, queued := newGathering(), 0
+	for i := range 1000 {
+		g.now = g.now.Add(500 * time.Microsecond)
+		queued++
+		if !g.waits(queued, 0, 2, g.now) {
+			queued = 0
+		}
+		if i > 200 && queued > 1 {
+			t.Fatalf("after %d writes, %d are waiting", i, queued)
 		}
 	}
 }
