@@ -54,7 +54,7 @@ func (p *parts) open(ctx context.Context) error {
 	}
 	m.Open()
 
-	if err := p.migration.MayBegin(ctx); err != nil { // the first etcd may connect only now
+	if err := p.migration.MayBegin(ctx); err != nil || ctx.Err() != nil { // the first etcd may connect only now
 		return err
 	}
 	record.Publish(ctx)
@@ -70,6 +70,8 @@ func (p *parts) awaitCatchUp(ctx context.Context) bool {
 	if !wait.For(ctx, m.Replayed()) {
 		return false
 	}
+	p.migration.Resumed()
+	p.links.Update() // before this member can lead, and send its log to an etcd that is kept out
 	if !founding.HadLeader(m.View()) && !m.Record().Started() { // an earlier release has begun the directory
 		p.begin.Mark.SetBlank(true)
 	}
@@ -162,7 +164,7 @@ func (p *parts) beforeKeys(ctx context.Context, record *housekeeping.Record) err
 			return err
 		}
 	}
-	if err := p.migration.MayBegin(ctx); err != nil {
+	if err := p.migration.MayBegin(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
 	if m.Compat.Heard() && record.Publish(ctx) { // a migration under way needs no quorum

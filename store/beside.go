@@ -25,7 +25,7 @@ func (v *View) MarkedBesideEtcd3() bool { return v.cluster.marked }
 
 // BesideEtcd3 reports whether an etcd 3.2 to 3.5 may apply the log: the mark is there, or such a
 // member has not started as Pando yet. Pando 1.0 knows no such state, so its presence rules out the
-// second case.
+// second case. After etcd 3.2 and 3.3, so does any Pando: its record without the mark means a stopped move.
 func (v *View) BesideEtcd3() bool { return v.cluster.besideEtcd3() }
 
 // BesideEtcd3 is View.BesideEtcd3 and View.MarkedBesideEtcd3 of the applied state. Only the apply
@@ -35,16 +35,18 @@ func (s *Store) BesideEtcd3() (beside, marked bool) {
 	return c.besideEtcd3(), c.marked
 }
 
-// besideVersions are the beginnings of the cluster versions at which Pando runs beside etcd 3.
-var besideVersions = []string{"3.2.", "3.3.", "3.4.", "3.5."}
-
 func (c *cluster) besideEtcd3() bool {
-	if !slices.ContainsFunc(besideVersions, func(v string) bool { return strings.HasPrefix(c.version, v) }) {
+	var endsMove func(Member) bool
+	switch {
+	case strings.HasPrefix(c.version, "3.2."), strings.HasPrefix(c.version, "3.3."):
+		endsMove = func(m Member) bool { return m.Pando > LevelEtcd }
+	case strings.HasPrefix(c.version, "3.4."), strings.HasPrefix(c.version, "3.5."):
+		endsMove = func(m Member) bool { return m.Pando > LevelEtcd && m.Pando < LevelChecked }
+	default:
 		return false
 	}
 	etcd := func(m Member) bool { return m.Name != "" && m.Pando == LevelEtcd }
-	earlier := func(m Member) bool { return m.Pando > LevelEtcd && m.Pando < LevelChecked }
-	return c.marked || slices.ContainsFunc(c.members, etcd) && !slices.ContainsFunc(c.members, earlier)
+	return c.marked || (slices.ContainsFunc(c.members, etcd) && !slices.ContainsFunc(c.members, endsMove))
 }
 
 // SurvivesJSON reports whether etcd's snapshots keep the bytes that a command writes or compares.

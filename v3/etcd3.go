@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -35,16 +34,14 @@ func (c *core) etcd3() string {
 	return c.options.Etcd3.Version()
 }
 
-// loggedPassword returns what the log has beside the hash of a new password. etcd before 3.5 reads no
-// hash, so the log has the password itself if such an etcd may apply the entry. etcd 3.2 and 3.3
-// cannot join a stopped move while authentication is on.
+// loggedPassword returns what the log has beside the hash of a new password. etcd 3.4 reads no hash,
+// so the log has the password itself if such an etcd may apply the entry.
 func (a *authServer) loggedPassword(password, random string) (string, error) {
-	mayAdmitOld := compat.IsOldEtcd(a.etcd3()) && !a.db.Users().Enabled()
 	switch {
-	case a.etcd3() != "3.4" && !mayAdmitOld:
+	case a.etcd3() != "3.4":
 		return random, nil
 	case password == "":
-		return "", v3db.NotBesideEtcd("etcd " + a.etcd3() + " takes neither a hashed password nor an empty one")
+		return "", v3db.NotBesideEtcd("etcd 3.4 takes neither a hashed password nor an empty one")
 	}
 	return password[:min(len(password), v3db.MaxPassword)], nil
 }
@@ -59,24 +56,12 @@ func (p *proposer) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) 
 		return v3db.NotBesideEtcd("during a live move from etcd 3.2 or 3.3, the v3 API is read-only, " +
 			"and has no logins, until `pando migrate finish`")
 	}
-	if p.etcd3() == "3.2" && needsEtcd33(r.Txn) { // a late etcd can make a stopped move live at any time
-		return v3db.NotBesideEtcd("etcd 3.2 has no nested transactions, and compares no ranges or leases: " +
-			"start Pando on every member, and remove the members that are gone")
-	}
 	if r.AuthEnable != nil {
 		if err := p.options.Etcd3.RightsDiffer(); err != nil {
 			return v3db.NotBesideEtcd(err.Error())
 		}
 	}
 	return p.preflight.AlikeInEtcd3(ctx, r)
-}
-
-// needsEtcd33 reports whether etcd 3.2 would silently ignore a part of a transaction.
-func needsEtcd33(t *pb.TxnRequest) bool {
-	nested := func(op *pb.RequestOp) bool { return op.GetRequestTxn() != nil }
-	rangeOrLease := func(c *pb.Compare) bool { return len(c.GetRangeEnd()) > 0 || c.GetTarget() == pb.Compare_LEASE }
-	ops := slices.Concat(t.GetSuccess(), t.GetFailure())
-	return slices.ContainsFunc(ops, nested) || slices.ContainsFunc(t.GetCompare(), rangeOrLease)
 }
 
 // cleansUp reports whether a request revokes a lease, compacts, or ends an alarm. etcd 3.2 and 3.3

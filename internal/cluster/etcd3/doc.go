@@ -10,7 +10,7 @@
 //   - that no raft message goes to or comes from an etcd 3 whose version it has not approved;
 //   - that a start beside one that it refuses ends before the data directory is touched;
 //   - that a member whose v3 keys differ from those of etcd 3.4 or 3.5 stops;
-//   - that no move from etcd 3.2 or 3.3 begins while the v3 API is in use.
+//   - that no live move from etcd 3.2 or 3.3 begins while the v3 API is in use, or after a stopped move.
 //
 // The engine's rules for this state are in raft/compat.go, those for v3 entries in internal/v3db/etcd3.go.
 //

@@ -69,6 +69,13 @@ func (e *Etcd3) possible() bool {
 	return e.Version() != "" || e.o.Joining && (version == "" || version == "3.0")
 }
 
+// awaitsLateMember reports whether a member has yet to follow a stopped move from etcd 3.2 or 3.3. If
+// that member starts etcd again, the log should say why the etcd is kept out.
+func (e *Etcd3) awaitsLateMember() bool {
+	v := e.o.Cluster.Store.View()
+	return compat.IsOldEtcd(v.ClusterVersion()) && slices.ContainsFunc(v.Members(), compat.IsEtcd)
+}
+
 // member finds a member in the tree, or among those that this one has joined.
 func (e *Etcd3) member(is func(store.Member) bool) (store.Member, bool) {
 	e.mu.Lock()
@@ -95,7 +102,7 @@ func (e *Etcd3) byID(id uint64) store.Member {
 // Greet implements transport.Etcd3. Beside etcd 3, a peer that does not say what it runs is sent
 // nothing: any version may be starting there. Otherwise it is not taken for etcd 3.
 func (e *Etcd3) Greet(ctx context.Context, peerURL string) (bool, error) {
-	if !e.possible() {
+	if !e.possible() && !e.awaitsLateMember() {
 		return false, nil
 	}
 	m, known := e.member(func(m store.Member) bool { return slices.Contains(m.PeerURLs, peerURL) })
@@ -114,7 +121,7 @@ func (e *Etcd3) Greet(ctx context.Context, peerURL string) (bool, error) {
 		e.other[m.ID] = time.Now()
 		e.mu.Unlock()
 	}
-	return p.IsEtcd3(), e.approve(ctx, m, p)
+	return p.IsEtcd3(), e.approve(m, p)
 }
 
 // trustOther is how long a member that is not etcd 3 is not asked again. A member that joins sends
@@ -146,7 +153,7 @@ func (e *Etcd3) Admit(ctx context.Context, member uint64, version string) (err e
 	if !p.IsEtcd3() || p.Server != version {
 		return fmt.Errorf("the member announces %.40q and runs %.40q", version, p.Server)
 	}
-	return e.approve(ctx, m, p)
+	return e.approve(m, p)
 }
 
 // RunsEtcd3 asks a member what it runs now, and reports whether that is an approved etcd 3.
@@ -159,14 +166,14 @@ func (e *Etcd3) RunsEtcd3(ctx context.Context, member uint64) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return p.IsEtcd3(), e.approve(ctx, m, p)
+	return p.IsEtcd3(), e.approve(m, p)
 }
 
 // approve notes what a member runs, and returns why it must not take part. Each reason is logged once.
-func (e *Etcd3) approve(ctx context.Context, m store.Member, p Program) error {
+func (e *Etcd3) approve(m store.Member, p Program) error {
 	var err error
 	if p.IsEtcd3() {
-		err = e.refusal(ctx, m, p)
+		err = e.refusal(m, p)
 	}
 	if err == nil && p.IsEtcd3() && !e.o.Cluster.Migrating() {
 		e.o.Cluster.Hear(p.Server)
@@ -192,7 +199,7 @@ var (
 )
 
 // refusal says why an etcd 3 must not take part.
-func (e *Etcd3) refusal(ctx context.Context, m store.Member, p Program) error {
+func (e *Etcd3) refusal(m store.Member, p Program) error {
 	v := e.o.Cluster.Store.View()
 	cluster := e.Version()
 	if cluster == "" {
@@ -209,8 +216,11 @@ func (e *Etcd3) refusal(ctx context.Context, m store.Member, p Program) error {
 		return ErrCheckpoints
 	case !v.V3 && e.Version() != "" && !e.o.Cluster.Heard():
 		return errors.New("this member lacks etcd's database, member/snap/db: remove the member, and add it again")
-	case compat.IsOldEtcd(p.Server) && !e.o.Cluster.Migrating() && e.o.Member.Record().Started():
-		return e.whyNotLate(ctx) // a new member catches up first: see MayBegin
+	case !compat.IsOldEtcd(p.Server), e.o.Cluster.Migrating():
+	case !wait.Closed(e.o.Member.Replayed()): // the rest of the log may show a stopped move
+		return errors.New("this member is still starting")
+	case e.o.Member.Record().Started():
+		return whyNotLive(e.o.Member) // a new member catches up first: see MayBegin
 	}
 	return nil
 }

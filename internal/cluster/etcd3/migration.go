@@ -21,6 +21,7 @@ type Member interface {
 	Voters() []uint64
 	IsLearner(id uint64) bool
 	Healthy() bool
+	Replayed() <-chan struct{}
 	View() *store.View
 	Record() store.Member
 	Database() *v3db.Database
@@ -47,9 +48,9 @@ func NewMigration(e *Etcd3, m Member) *Migration {
 	return &Migration{etcds: e, cluster: e.o.Cluster, m: m, log: e.o.Logger}
 }
 
-// Resumed comes when an existing log has been replayed. It forgets the etcds of the survey if Pando
-// has run this member since, and the cluster admits none: a log that was continued in place looks
-// like etcd's for a while.
+// Resumed comes when an existing log has been replayed, and again after the catch-up. It forgets the
+// etcds of the survey if Pando has run this member since, and the cluster admits none: a log that was
+// continued in place looks like etcd's for a while.
 func (g *Migration) Resumed() {
 	if own, _ := g.m.View().Member(g.m.MemberID()); compat.IsPando(own) && !g.m.View().BesideEtcd3() {
 		g.cluster.TrustLog()
@@ -76,20 +77,15 @@ func (g *Migration) rightsDiffer() error {
 	return g.etcds.RightsDiffer()
 }
 
-// SetFlag writes the flag if an etcd 3 was heard, and has etcd keep this member's level. The member has
-// published its record. What fails is repeated by the next call.
+// SetFlag writes the flag if an etcd 3.4 or 3.5 was heard, and has etcd keep this member's level. The
+// member has published its record. What fails is repeated by the next call.
 func (g *Migration) SetFlag(ctx context.Context) {
 	if g.cluster.Heard() {
-		if !g.m.View().MarkedBesideEtcd3() {
+		if !g.m.View().MarkedBesideEtcd3() && !g.cluster.BesideOldEtcd() { // for 3.2 and 3.3, MayBegin has decided
 			if !g.m.Insist(store.MarkBesideEtcd3()) {
 				return
 			}
-			limit := "serves the v2 API only with --enable-v2"
-			if g.cluster.BesideOldEtcd() {
-				limit = "refuses v3 writes"
-			}
-			g.log.Warn("etcd " + g.cluster.Etcd3() + " runs in this cluster: Pando keeps to what it can carry out " +
-				"until `pando migrate finish`, and " + limit)
+			g.announce("serves the v2 API only with --enable-v2")
 		}
 		g.cluster.TrustLog()
 	}
@@ -101,6 +97,12 @@ func (g *Migration) SetFlag(ctx context.Context) {
 	if result, err := g.m.Do(ctx, keep); err == nil && result.Err == nil {
 		g.keptAt = result.Event.Node.ModifiedIndex
 	}
+}
+
+// announce logs that this member has written the flag.
+func (g *Migration) announce(limit string) {
+	g.log.Warn("etcd " + g.cluster.Etcd3() + " runs in this cluster: Pando keeps to what it can carry out " +
+		"until `pando migrate finish`, and " + limit)
 }
 
 // Tend is SetFlag as a duty of housekeeping. It also warns whenever rights begin to differ.

@@ -44,3 +44,16 @@ func TestMarkStaysUntilAllRunPando(t *testing.T) {
 		t.Error("a restart begins the move again")
 	}
 }
+
+func TestFinishFailsWhileAStoppedMoveHasLimits(t *testing.T) {
+	m := inprocess.Serving(t)
+	m.Add(2)
+	m.Publish(inprocess.First, compat.Own)
+	m.Publish(2, store.LevelEtcd)
+	m.Put("/0/version", "3.4.0")
+	e, _ := beside(t, m)
+	g := NewMigration(e, m)
+	inprocess.Refused(t, g.Finish(t.Context()), outcome.Conflict, "member 2 (m2) does not answer")
+	m.Publish(2, compat.Own)
+	inprocess.Must(t, g.Finish(t.Context())) // the member may be down again
+}

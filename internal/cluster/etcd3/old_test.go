@@ -83,67 +83,106 @@ func TestSurveyBesideOldEtcd(t *testing.T) {
 	}
 }
 
-// TestNoMoveFromOldEtcdBeginsWhileV3IsInUse covers an etcd that connects late, and a Pando that has caught up.
-func TestNoMoveFromOldEtcdBeginsWhileV3IsInUse(t *testing.T) {
-	m, ctx := withDatabase(t), t.Context()
+var putKey = &pb.PutRequest{Key: []byte("k")}
+
+func TestStoredKeysCountWithoutLeases(t *testing.T) {
+	m := withDatabase(t)
+	inprocess.Must(t, propose(t.Context(), m, &pb.InternalRaftRequest{Put: putKey}))
+	inprocess.Must(t, m.Close())
+	if use := storedUse(datadir.InMember(m.Config.DataDir, datadir.Snap, datadir.Database)); use != (V3Use{Keys: true}) {
+		t.Errorf("%+v", use)
+	}
+}
+
+// takenOver returns the first Pando of a cluster of etcd 3.3, before it has published its record.
+func takenOver(t *testing.T) (*inprocess.Member, *Etcd3) {
+	m := withDatabase(t)
 	m.Add(2)
 	m.Publish(inprocess.First, store.LevelEtcd)
 	m.Publish(2, store.LevelEtcd)
 	e, _ := beside(t, m, etcd33)
-	g := NewMigration(e, m)
-	after := func(r *pb.InternalRaftRequest, refusal string) {
-		t.Helper()
-		inprocess.Must(t, propose(ctx, m, r))
-		m.Compat.TrustLog()
-		expect(t, "a late etcd", e.Admit(ctx, 2, etcd33.Server), refusal)
-		if refusal != "" {
-			expect(t, "a stopped move", g.MayBegin(ctx), "")
-		}
-		m.Compat.Hear(etcd33.Server)
-		expect(t, "the beginning", g.MayBegin(ctx), refusal)
-	}
-	put := &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k")}}
-	after(put, "has v3 keys")
-	after(&pb.InternalRaftRequest{DeleteRange: &pb.DeleteRangeRequest{Key: []byte("k")}}, "")
-	after(&pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 1, TTL: 600}}, "has leases")
-	after(&pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: 1}}, "")
-	m.Publish(inprocess.First, compat.Own)
-	after(&pb.InternalRaftRequest{Txn: &pb.TxnRequest{}}, "a stopped move is under way")
-	g.SetFlag(ctx)
-	after(put, "")
-	inprocess.Must(t, g.Compare(ctx))
+	return m, e
 }
 
 // lagging is a member whose read barrier calls catchUp.
 type lagging struct {
 	Member
-	voters  int
-	catchUp func() error
+	catchUp func()
 }
 
-func (l lagging) Voters() []uint64                  { return make([]uint64, l.voters) }
-func (l lagging) ReadBarrier(context.Context) error { return l.catchUp() }
+func (l lagging) ReadBarrier(context.Context) error {
+	l.catchUp()
+	return nil
+}
 
-func TestLaggingMemberCatchesUpBeforeItAdmitsOldEtcd(t *testing.T) {
-	m, ctx := withDatabase(t), t.Context()
-	m.Add(2)
-	m.Publish(inprocess.First, compat.Own)
-	m.Publish(2, store.LevelEtcd)
-	e, _ := beside(t, m, etcd33)
-	admit := func(voters int, catchUp func() error) error {
+// The member approves the etcd by old data, and learns of the requests when it catches up.
+func TestNoMoveFromOldEtcdBeginsWhileV3IsInUse(t *testing.T) {
+	grant := &pb.LeaseGrantRequest{ID: 1, TTL: 600}
+	for refusal, missed := range map[string][]*pb.InternalRaftRequest{
+		"has v3 keys": {{Put: putKey}},
+		"has leases":  {{LeaseGrant: grant}},
+		"authentication is on": {
+			{AuthUserAdd: &pb.AuthUserAddRequest{Name: "root", HashedPassword: "eA=="}},
+			{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}},
+			{AuthEnable: &pb.AuthEnableRequest{}},
+		},
+		"": {
+			{Put: putKey}, {DeleteRange: &pb.DeleteRangeRequest{Key: putKey.Key}},
+			{LeaseGrant: grant}, {LeaseRevoke: &pb.LeaseRevokeRequest{ID: grant.ID}},
+		},
+	} {
+		m, e := takenOver(t)
+		ctx := t.Context()
+		inprocess.Must(t, e.Admit(ctx, 2, etcd33.Server))
+		g := NewMigration(e, lagging{m, func() {
+			for _, r := range missed {
+				inprocess.Must(t, propose(ctx, m, r))
+			}
+		}})
+		expect(t, "the beginning", g.MayBegin(ctx), refusal)
 		m.Compat.TrustLog()
-		e.o.Member = lagging{m, voters, catchUp}
-		return e.Admit(ctx, 2, etcd33.Server)
+		expect(t, "an etcd that connects now", e.Admit(ctx, 2, etcd33.Server), refusal)
+		expect(t, "a start that hears no etcd", NewMigration(e, m).MayBegin(ctx), "")
+		if marked := m.View().MarkedBesideEtcd3(); marked != (refusal == "") {
+			t.Errorf("%q: the flag is %t", refusal, marked)
+		}
 	}
-	noQuorum := func() error { return context.DeadlineExceeded }
-	expect(t, "three voters without a quorum", admit(3, noQuorum), "")
-	expect(t, "five voters without a quorum", admit(5, noQuorum), "without a quorum of Pando members")
-	expect(t, "nothing missed", admit(5, func() error { return nil }), "")
-	expect(t, "a missed write", admit(5, func() error {
-		return propose(ctx, m, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k")}})
-	}), "has v3 keys")
-	expect(t, "a missed flag", admit(5, func() error {
-		_, err := m.Do(ctx, store.MarkBesideEtcd3())
-		return err
-	}), "")
+}
+
+func TestLiveMoveAdmitsALateOldEtcd(t *testing.T) {
+	m, e := takenOver(t)
+	g, ctx := NewMigration(e, m), t.Context()
+	m.Compat.Hear(etcd33.Server)
+	inprocess.Must(t, g.MayBegin(ctx))
+	m.Publish(inprocess.First, compat.Own)
+	g.SetFlag(ctx)
+	inprocess.Must(t, propose(ctx, m, &pb.InternalRaftRequest{Put: putKey}))
+	inprocess.Must(t, e.Admit(ctx, 2, etcd33.Server))
+	inprocess.Must(t, g.Compare(ctx))
+}
+
+// replaying is a member that has not reached the end of its log.
+type replaying struct{ Member }
+
+func (replaying) Replayed() <-chan struct{} { return make(chan struct{}) }
+
+func TestStoppedMoveFromOldEtcdNeverBecomesLive(t *testing.T) {
+	m, e := takenOver(t)
+	g, ctx := NewMigration(e, m), t.Context()
+	e.o.Member = replaying{m}
+	expect(t, "an etcd during the replay", e.Admit(ctx, 2, etcd33.Server), "still starting")
+	e.o.Member = m
+
+	m.Publish(inprocess.First, compat.Own)
+	expect(t, "a late etcd", e.Admit(ctx, 2, etcd33.Server), "admits only Pando")
+	_, err := e.Greet(ctx, inprocess.URLs(2)[0])
+	expect(t, "a message to that etcd", err, "admits only Pando")
+
+	m.Compat.Hear(etcd33.Server)
+	expect(t, "a late Pando that has heard the etcd", g.MayBegin(ctx), "stopped move")
+	g.SetFlag(ctx)
+	if version := m.Compat.Etcd3(); version != "" {
+		t.Errorf("the limits of etcd %s apply", version)
+	}
+	inprocess.Must(t, g.Finish(ctx))
 }

@@ -80,10 +80,14 @@ func (p Program) identify(m store.Member) (name, version string) {
 }
 
 // Finish removes the migration flag. Every member has to answer as Pando, and to have said so
-// in the log. Members that are starting are given some time.
+// in the log. Members that are starting are given some time. A stopped move has no flag, but
+// Finish fails for as long as its limits apply.
 func (g *Migration) Finish(ctx context.Context) error {
-	if err := g.m.ReadBarrier(ctx); err != nil || !g.cluster.Migrating() {
+	if err := g.m.ReadBarrier(ctx); err != nil {
 		return err
+	}
+	if !g.cluster.Migrating() && g.cluster.Etcd3() == "" {
+		return nil
 	}
 	const pause = 50 * time.Millisecond
 	for deadline := time.Now().Add(g.m.RequestTimeout() / 2); ; {
