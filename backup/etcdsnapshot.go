@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 
+	"pando/internal/compat"
 	"pando/internal/guard/access"
 	"pando/internal/v3db"
 	"pando/snapshot"
@@ -101,7 +102,8 @@ func (r *Restore) readEtcds(name string, s *store.Store) (source, error) {
 	}
 	m := snapshot.Meta{Index: max(found.Index, 1), Term: 1}
 	s.Apply(m.Index, m.Term, opensV3(found.ClusterVersion))
-	for _, restriction := range restrictions(found.AuthEnabled, found.ClusterVersion != "") { // only etcd stores one
+	ofEtcd34 := found.ClusterVersion != "" && !compat.Applied(s).Before34() // only etcd stores a version
+	for _, restriction := range restrictions(found.AuthEnabled, ofEtcd34) {
 		s.Apply(m.Index, m.Term, restriction.Command())
 	}
 	if r.Warnings != nil {
@@ -121,11 +123,11 @@ func (r *Restore) readEtcds(name string, s *store.Store) (source, error) {
 
 // restrictions returns what a takeover of the cluster would keep in force. Those about
 // certificates matter only on a port that has a CA.
-func restrictions(onlyV3WithPasswords, ofEtcd bool) (all []access.Restriction) {
+func restrictions(onlyV3WithPasswords, ofEtcd34 bool) (all []access.Restriction) {
 	if onlyV3WithPasswords {
 		all = append(all, access.NoV2)
 	}
-	if ofEtcd {
+	if ofEtcd34 {
 		all = append(all, access.ClientCertificates, access.PeerCertificates, access.PeerAddresses)
 	}
 	return all

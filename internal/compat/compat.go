@@ -115,9 +115,17 @@ func (a Abilities) IgnoresShares() bool {
 }
 
 // Before35 reports whether the cluster has a version, and that is below 3.5.
-func (a Abilities) Before35() bool {
+func (a Abilities) Before35() bool { return a.before(5) }
+
+// Before34 is Before35 for version 3.4.
+func (a Abilities) Before34() bool { return a.before(4) }
+
+// RevokesUnchecked reports whether the cluster comes from an etcd 3 that lets anybody revoke a lease.
+func (a Abilities) RevokesUnchecked() bool { return a.Version3() && a.before(3) }
+
+func (a Abilities) before(minor int64) bool {
 	v, err := semver.NewVersion(a.records.ClusterVersion())
-	return err == nil && v.LessThan(semver.Version{Major: 3, Minor: 5})
+	return err == nil && v.LessThan(semver.Version{Major: 3, Minor: minor})
 }
 
 // Version2 reports whether the cluster's version is that of etcd 2.

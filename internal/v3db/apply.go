@@ -70,6 +70,7 @@ func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result
 		request.SkipRangeExecution = !wanted || !asked
 	}
 	d.lengthenLease(r.LeaseGrant)
+	d.revokeAsRoot(r)
 	unread := d.writeDespiteRanges(r)
 	done := d.applierFor(r).Apply(request, membership.ApplyBoth)
 	if unread != nil && done.Err == nil {

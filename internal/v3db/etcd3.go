@@ -138,6 +138,29 @@ func (d *Database) lengthenLease(r *pb.LeaseGrantRequest) {
 	}
 }
 
+// revokeAsRoot lets a revocation from the log of etcd 3.1 or 3.2 succeed, as it has on the members that
+// stopped later. Those versions check no rights, and may log an expiry without a user.
+func (d *Database) revokeAsRoot(r *pb.InternalRaftRequest) {
+	if r.LeaseRevoke == nil || !d.options.Store.WrittenByEtcd() {
+		return
+	}
+	if compat.Applied(d.options.Store).RevokesUnchecked() {
+		r.Header = &pb.RequestHeader{ID: r.Header.GetID(), Username: "root", AuthRevision: d.auth.Revision()}
+	}
+}
+
+// checkRevocation checks the rights of Pando's own client, whose entry revokeAsRoot may take for etcd's.
+func (p Preflight) checkRevocation(r *pb.InternalRaftRequest) error {
+	if r.LeaseRevoke == nil {
+		return nil
+	}
+	cluster := compat.Published(p.db.options.Store.View())
+	if cluster.AllPando() || !cluster.RevokesUnchecked() {
+		return nil
+	}
+	return p.mayRevoke(r)
+}
+
 // hidesPuts reports whether a transaction has puts, and only in nested transactions. etcd 3.4, and
 // 3.5 before 3.5.33, do not see those, and carry it out in spite of NOSPACE.
 func hidesPuts(t *pb.TxnRequest) bool {

@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
+
+	"pando/store"
 )
 
 // TestFailingRangesAsInEtcd: the etcds that were not asked write in spite of an outer range that
@@ -63,5 +65,37 @@ func TestFailingRangesAsInEtcd(t *testing.T) {
 		if got := result.(*apply.Result).Err; !errors.Is(got, c.err) || d.kv.Rev()-before != c.writes {
 			t.Errorf("%v: %v and %d writes, want %v and %d", c.op, got, d.kv.Rev()-before, c.err, c.writes)
 		}
+	}
+}
+
+// etcd 3.2 logs the expiry of a lease without a user, and applies that entry. etcd 3.3 would refuse it.
+func TestRevocationWithoutAUser(t *testing.T) {
+	for _, c := range []struct {
+		version string
+		writer  int
+		revoked bool
+	}{
+		{"3.1.0", store.LevelEtcd, true}, {"3.2.0", store.LevelEtcd, true},
+		{"3.3.0", store.LevelEtcd, false}, {"3.2.0", store.LevelChecked, false},
+	} {
+		st := store.New(store.Options{})
+		st.Apply(1, 1, store.Command{Method: store.MethodPut, Path: "/0/version", Val: c.version})
+		st.Apply(2, 1, store.Command{Method: store.MethodPut, Path: store.MemberPath(1) + "/raftAttributes", Val: "{}"})
+		st.Apply(3, 1, store.Attributes{Name: "m", Pando: c.writer}.Publish(1))
+		st.Publish(3, 1)
+		d, do := withPasswords(t, st)
+		d.auth.AuthDisable()
+		do(40, &pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: 1, TTL: 600}})
+		do(41, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k"), Lease: 1}})
+		do(42, &pb.InternalRaftRequest{AuthEnable: &pb.AuthEnableRequest{}})
+
+		revoke := &pb.InternalRaftRequest{Header: &pb.RequestHeader{}, LeaseRevoke: &pb.LeaseRevokeRequest{ID: 1}}
+		if _, err := NewPreflight(d, nil).Begin(t.Context(), revoke, nil); c.revoked && !errors.Is(err, auth.ErrUserEmpty) {
+			t.Errorf("%+v: Pando's own client gets %v", c, err)
+		}
+		if err := do(43, revoke).Err; (err == nil) != c.revoked {
+			t.Errorf("%+v: %v", c, err)
+		}
+		closed(t, d)
 	}
 }

@@ -49,6 +49,9 @@ func (p Preflight) Begin(ctx context.Context, r *pb.InternalRaftRequest, memory 
 	if err := p.checkShared(ctx, r); err != nil {
 		return Proposal{}, err
 	}
+	if err := p.checkRevocation(r); err != nil {
+		return Proposal{}, err
+	}
 	inTree, err := p.reserveInTree(ctx, r)
 	if err != nil {
 		return Proposal{}, err

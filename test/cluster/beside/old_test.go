@@ -3,10 +3,13 @@
 package etcd3
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -163,7 +166,7 @@ func TestOldEtcdWithV3MovesStopped(t *testing.T) {
 		start(b, g.pando)
 		g.put(a, "before the last member", "1")
 		launch(c, g.etcd)
-		a.AwaitLog("is kept out", "has v3 keys")
+		a.AwaitLog("is kept out", "admits only Pando")
 		c.Kill()
 		start(c, g.pando)
 		g.agree()
@@ -172,25 +175,139 @@ func TestOldEtcdWithV3MovesStopped(t *testing.T) {
 	})
 }
 
-// TestLateOldEtcdMakesAStoppedMoveLive: five members are enough for the Pandos to catch up first.
-func TestLateOldEtcdMakesAStoppedMoveLive(t *testing.T) {
-	t.Parallel()
-	g := startOld(t, "3.2", cluster.Options{Size: 5})
-	pandos, etcds := g.Members()[:3], g.Members()[3:]
+// moveMajority makes a stopped move, in which the other members stay down.
+func (g *rig) moveMajority(program cluster.Binary) (moved, late []*cluster.Member) {
+	g.t.Helper()
 	g.agreeInV2()
 	g.KillAll()
-	for _, m := range pandos {
-		launch(m, g.pando)
+	majority := len(g.Members())/2 + 1
+	moved, late = g.Members()[:majority], g.Members()[majority:]
+	for _, m := range moved {
+		launch(m, program)
 	}
-	g.AwaitReady(pandos...)
-	g.refuses(pandos[0], "no nested transactions", func(ctx context.Context, c *clientv3.Client) error {
-		_, err := c.Txn(ctx).Then(clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpPut("k", "1")}, nil)).Commit()
-		return err
+	for _, m := range moved {
+		m.AwaitLog("ready to serve client requests")
+	}
+	return moved, late
+}
+
+// TestStoppedMoveFromOldEtcdHasNoLimits, although two members of five start etcd again.
+func TestStoppedMoveFromOldEtcdHasNoLimits(t *testing.T) {
+	withOld(t, cluster.Options{Size: 5}, func(t *testing.T, g *rig) {
+		moved, late := g.moveMajority(g.pando)
+		a := moved[0]
+		for _, m := range late {
+			launch(m, g.etcd)
+		}
+		g.exchange(a, g.pando)
+		for _, m := range moved {
+			m.AwaitLog("is kept out")
+		}
+		late[0].Kill()
+		launch(late[0], g.pando)
+		late[0].Process().Exits(t, 1, "stop etcd on all members")
+
+		g.ask(a, "a nested transaction", func(ctx context.Context, c *clientv3.Client) error {
+			_, err := c.Txn(ctx).Then(clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpPut("k", "1")}, nil)).Commit()
+			return err
+		})
+		a.MustPut("/binary", "\xff")
+		g.root = "not-for-the-log"
+		for _, command := range []string{"user add root:" + g.root, "user grant-role root root", "auth enable"} {
+			server.RealEtcdctl(t, "3", strings.Fields("--endpoints "+a.Endpoint+" "+command)...)
+		}
+		logs, _ := filepath.Glob(a.Dir + "/member/wal/*.wal")
+		if bytes.Contains(must.Read(t, logs[len(logs)-1]), []byte(g.root)) {
+			t.Error("the log has the password")
+		}
+		late[1].Kill()
+		for _, m := range late {
+			start(m, g.pando)
+		}
+		g.agree()
 	})
-	for _, m := range etcds { // they would be kept out if the refused write had changed anything
-		start(m, g.etcd)
+}
+
+// TestUpgradeDuringAMove begins in each state in which 1.9.0 can leave a move.
+func TestUpgradeDuringAMove(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"3.2", "3.3", "3.4"} {
+		for _, state := range []string{"live", "live without etcd", "stopped", "stopped and then live"} {
+			t.Run(version+" "+state, func(t *testing.T) {
+				earlier := cluster.At(t, server.Release(t, "1.9.0"))
+				var g *rig
+				if version == "3.4" {
+					g = startEtcds(t, 3)
+				} else {
+					g = startOld(t, version, cluster.Options{Size: 3})
+				}
+				moved := g.beginMove(state, earlier)
+				programs := []cluster.Binary{g.pando}
+				if state != "stopped" {
+					programs = append(programs, g.etcd, g.pando)
+				}
+				for _, program := range programs {
+					for _, m := range moved {
+						g.exchange(m, program)
+					}
+				}
+				for _, m := range g.Without(moved...) {
+					m.Kill()
+					start(m, g.pando)
+				}
+				run(t, 0, "migrate finish --endpoints "+moved[0].Endpoint, "No live move")
+				g.agree()
+				g.agreeInV2()
+			})
+		}
+	}
+}
+
+// beginMove returns the members that run the program.
+func (g *rig) beginMove(state string, program cluster.Binary) []*cluster.Member {
+	if strings.HasPrefix(state, "stopped") {
+		moved, late := g.moveMajority(program)
+		if state == "stopped and then live" {
+			start(late[0], g.etcd)
+			server.Until(g.t, "the flag", func() bool {
+				return strings.Contains(moved[0].Log()+moved[1].Log(), "runs in this cluster")
+			})
+		}
+		return moved
+	}
+	moved := g.Members()
+	if state == "live" {
+		moved = moved[:1]
 	}
 	g.agreeInV2()
+	for _, m := range moved {
+		g.exchange(m, program)
+	}
+	return moved
+}
+
+// TestLeaseExpiresWhileEtcd32Stops: the member that stopped first gets that entry from a Pando.
+func TestLeaseExpiresWhileEtcd32Stops(t *testing.T) {
+	t.Parallel()
+	g := startOld(t, "3.2", cluster.Options{Size: 3})
+	a, b := g.Members()[0], g.Members()[1]
+	lease, err := g.at(b).Grant(g.ctx, 5)
+	must.Succeed(t, err)
+	g.put(b, "k", "1", clientv3.WithLease(lease.ID))
+	a.Stop()
+	for _, command := range []string{"user add root:secret", "user grant-role root root", "auth enable"} {
+		server.RealEtcdctl(t, "3", strings.Fields("--endpoints "+b.Endpoint+" "+command)...)
+	}
+	g.root = "secret"
+	g.ask(b, "the expiry", func(ctx context.Context, c *clientv3.Client) error {
+		found, err := c.Get(ctx, "k")
+		if err == nil && found.Count > 0 {
+			return errors.New("the key is still there")
+		}
+		return err
+	})
+	g.restartAs(g.pando)
+	g.agree()
 }
 
 // TestPandoStartsBeforeOldEtcd: the member was down, and finds no etcd at its start.
