@@ -151,6 +151,15 @@ func EarlyPeerClient(cfg *config.Config, dialTimeout time.Duration) (*http.Clien
 	return p.PeerClient(dialTimeout), nil
 }
 
+// TryCertificates loads the certificates as a start does, but creates no self-signed certificate. It
+// returns those of the peer port even if the client port fails.
+func TryCertificates(cfg config.Config, log *zap.Logger) (peers *tlsconfig.Source, err error) {
+	cfg.ClientTLS.MadeUp, cfg.PeerTLS.MadeUp = 0, 0
+	p := &Ports{cfg: &cfg, log: log}
+	err = p.loadCertificates(Waiting)
+	return p.peers.certs, err
+}
+
 func selfSignedDir(cfg *config.Config, port string) string {
 	return filepath.Join(cfg.DataDir, datadir.SelfSigned, port)
 }

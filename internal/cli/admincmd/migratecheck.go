@@ -7,8 +7,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	backups "pando/backup"
 	"pando/config"
@@ -32,11 +36,12 @@ func MigrateCheck(f *flags.Set) session.Action {
 		if *file != "" {
 			words = append(words, "--config-file", *file)
 		}
+		hasSettings := len(words) > 0 || slices.ContainsFunc(os.Environ(), isEtcdSetting)
 		if *dataDir != "" {
 			words = append(words, "--data-dir", *dataDir)
 		}
 		cfg, refused := config.Parse(words)
-		if refused == nil {
+		if refused == nil && hasSettings { // the image's defaults say nothing about the service
 			refused = takeover.CheckPorts(cfg)
 		}
 		var facts migrate.Facts
@@ -46,14 +51,26 @@ func MigrateCheck(f *flags.Set) session.Action {
 			if facts, err = askCluster(ctx, s); err != nil {
 				return err
 			}
-		}
-		if cfg != nil && (!asks || *dataDir != "") {
-			readDirectory(&facts, &backups.Directory{DataDir: cfg.DataDir, WALDir: cfg.WALDir, Warnings: s.Err})
-		}
-		if refusal, ok := errors.AsType[*config.ExitError](refused); ok {
-			facts.Obstacles = append(facts.Obstacles, "the configuration is refused: "+reasonOf(refusal))
+		} else {
+			facts.Unchecked = append(facts.Unchecked, "the members' health: give --endpoints")
 		}
 		facts.Config = cfg
+		switch {
+		case cfg == nil:
+		case !asks, *dataDir != "", hasSettings && isReadable(cfg.SnapDir):
+			readDirectory(&facts, &backups.Directory{DataDir: cfg.DataDir, WALDir: cfg.WALDir, Warnings: s.Err})
+		default:
+			facts.Unchecked = append(facts.Unchecked, "the data directory: give --data-dir")
+		}
+		if refusal, ok := errors.AsType[*config.ExitError](refused); ok {
+			facts.Add(facts.Self().Name, "would not start, because the configuration is refused: "+reasonOf(refusal), "Correct that setting")
+		}
+		if hasSettings && cfg != nil {
+			plain := zapcore.NewConsoleEncoder(zapcore.EncoderConfig{MessageKey: "message"})
+			facts.CheckCertificates(zap.New(zapcore.NewCore(plain, zapcore.AddSync(s.Err), zap.WarnLevel)))
+		} else {
+			facts.Unchecked = append(facts.Unchecked, "the settings and certificates: run the check on each member, with etcd's variables and flags")
+		}
 		report := migrate.Judge(facts)
 		err := s.Show(report, func() { printReport(s.Console, report) })
 		switch {
@@ -66,6 +83,15 @@ func MigrateCheck(f *flags.Set) session.Action {
 		}
 		return nil
 	}
+}
+
+func isEtcdSetting(variable string) bool {
+	return strings.HasPrefix(variable, "ETCD_") && !strings.HasPrefix(variable, "ETCD_DATA_DIR=")
+}
+
+func isReadable(dir string) bool {
+	_, err := os.ReadDir(dir)
+	return err == nil
 }
 
 // reasonOf is the error of a configuration without the usage or the notes around it.
@@ -94,10 +120,11 @@ func askCluster(ctx context.Context, s *session.Session) (migrate.Facts, error) 
 func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 	found, err := dir.Inspect(backups.Visitor{V3: func(string, int) { facts.V3Keys = true }})
 	if err != nil {
+		remedy := "Run the check as the directory's owner. If the data is damaged, keep a copy, and replace the member"
 		if _, missing := os.Stat(datadir.InMember(dir.DataDir)); errors.Is(missing, fs.ErrNotExist) {
-			err = errors.New("there is no folder member in it: give the directory of etcd's --data-dir")
+			err, remedy = errors.New("there is no folder member in it"), "Give the directory of etcd's --data-dir"
 		}
-		facts.Obstacles = append(facts.Obstacles, fmt.Sprintf("%s: %v", dir.DataDir, err))
+		facts.Add(facts.Self().Name, fmt.Sprintf("would not start on %s: %v", dir.DataDir, err), remedy)
 		return
 	}
 	facts.V2Keys = facts.V2Keys || found.Keys > 0
@@ -112,7 +139,7 @@ func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 		facts.ClusterVersion, facts.V3Auth = cmp.Or(found.V3.ClusterVersion, found.ClusterVersion), found.V3.AuthEnabled
 	}
 	for _, m := range found.Members {
-		facts.Members = append(facts.Members, migrate.Member{Name: cmp.Or(m.Name, fmt.Sprintf("%x", m.ID)), Pando: m.Pando > 0})
+		facts.Members = append(facts.Members, migrate.Member{Name: cmp.Or(m.Name, fmt.Sprintf("%x", m.ID)), Pando: m.Pando > 0, PeerURLs: m.PeerURLs})
 	}
 }
 
@@ -127,18 +154,31 @@ func printReport(con *console.Console, r migrate.Report) {
 	if r.ClusterVersion != "" {
 		fmt.Fprintln(con.Out, "cluster version:", r.ClusterVersion)
 	}
-	fmt.Fprintln(con.Out, map[migrate.Way]string{
+	headline := map[migrate.Way]string{
 		migrate.Live:       "This cluster can move live, one member at a time.",
 		migrate.Stopped:    "This cluster can move stopped, all members at once, but not live.",
 		migrate.Impossible: "This cluster cannot move as it is.",
 		migrate.Begun:      "This cluster runs Pando already.",
 		migrate.Unknown:    "There is no verdict, because too few members answer.",
-	}[r.Move])
+	}[r.Move]
+	if len(r.Obstacles) > 0 && (r.Move == migrate.Live || r.Move == migrate.Stopped) {
+		headline = fmt.Sprintf("This cluster is not ready for its %s move.", r.Move)
+	}
+	fmt.Fprintln(con.Out, headline)
 	for _, reason := range r.Reasons {
 		fmt.Fprintln(con.Out, "  -", reason)
 	}
-	if len(r.Differences) > 0 {
-		fmt.Fprintln(con.Out, "What would behave differently (reference/compatibility.md has the rest):\n  -", strings.Join(r.Differences, "\n  - "))
-	}
+	printList(con, "What would behave differently (reference/compatibility.md has the rest):", r.Differences)
+	printList(con, "Not checked:", r.Unchecked)
 	fmt.Fprintln(con.Out, "Next:", r.Next)
+}
+
+// printList prints nothing for an empty list.
+func printList[T any](con *console.Console, heading string, items []T) {
+	if len(items) > 0 {
+		fmt.Fprintln(con.Out, heading)
+	}
+	for _, item := range items {
+		fmt.Fprintln(con.Out, "  -", item)
+	}
 }

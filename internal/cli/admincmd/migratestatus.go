@@ -18,14 +18,13 @@ import (
 	"pando/internal/cli/migrate"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3conn"
-	"pando/internal/compat"
-	"pando/internal/peers/peer"
 )
 
 // move is the state of a live move, as the commands print it.
 type move struct {
 	client.Migration
-	V2           *migrate.Comparison `json:"v2Keys,omitempty"` // nil if no member may run etcd
+	V2 *migrate.Comparison `json:"v2Keys,omitempty"` // nil if no member may run etcd
+	migrate.Verdict
 	justFinished bool
 }
 
@@ -41,10 +40,7 @@ func MigrateStatus(*flags.Set) session.Action {
 		if err != nil {
 			return err
 		}
-		m := move{Migration: state}
-		if slices.ContainsFunc(state.Members, runsEtcd) || (state.BesideEtcd && slices.ContainsFunc(state.Members, isSilent)) {
-			m.V2 = new(compareV2(ctx, s, c, state))
-		}
+		m := examineMove(ctx, s, c, state)
 		if ctx.Err() != nil && !errors.Is(context.Cause(ctx), session.ErrTotalTimeout) {
 			return ctx.Err() // the user has interrupted the command
 		}
@@ -67,7 +63,10 @@ func MigrateFinish(*flags.Set) session.Action {
 		if err != nil {
 			return err
 		}
-		m := move{Migration: state, justFinished: before.BesideEtcd}
+		m := move{Migration: state, Verdict: migrate.NewVerdict(), justFinished: before.BesideEtcd}
+		for _, member := range state.Members {
+			m.judgeMember(member, migrate.Condition{})
+		}
 		return s.Format.Print(s.Out, m, func() error { return printMove(s.Console, m) })
 	}
 }
@@ -112,67 +111,29 @@ func askPando(ctx context.Context, c *client.Client,
 	return none, failed
 }
 
-// compareTimeout bounds the comparison of the v2 keys, unless --total-timeout is given.
-const compareTimeout = 2 * time.Minute
-
-// compareV2 finds each member, and compares the v2 keys. It does not wait for a member that is known to
-// be unable to serve a quorum read.
-func compareV2(ctx context.Context, s *session.Session, c *client.Client, state client.Migration) migrate.Comparison {
-	if !s.Given["total-timeout"] {
-		limited, cancel := context.WithTimeoutCause(ctx, compareTimeout,
-			fmt.Errorf("the comparison took more than %s: give a longer --total-timeout", compareTimeout))
-		defer cancel()
-		ctx = limited
-	}
-	roster, unlisted := session.ReadRoster(ctx, c)
-	hasLeader := slices.ContainsFunc(state.Members, func(m client.MigrationMember) bool { return m.Leader })
-	return migrate.Compare(ctx, peer.Each(state.Members, func(m client.MigrationMember) migrate.Source {
-		source := migrate.Source{Name: cmp.Or(m.Name, m.ID), Etcd: runsEtcd(m)}
-		i := slices.IndexFunc(roster.Members, func(listed client.Member) bool { return listed.ID == m.ID })
-		switch {
-		case unlisted != nil:
-			source.Err = unlisted
-		case isSilent(m) || i < 0:
-			source.Err = errors.New("no answer")
-		case m.Refused != "":
-			source.Err = errors.New("this etcd is kept out")
-		case !hasLeader:
-			source.Err = errors.New("no leader is known")
-		default:
-			source.Client, source.Err = roster.Reach(ctx, roster.Members[i])
-		}
-		return source
-	}))
-}
-
 func printMove(con *console.Console, m move) error {
 	if err := printPrograms(con, m.Migration); err != nil {
 		return err
 	}
-	allPando := !slices.ContainsFunc(m.Members, func(m client.MigrationMember) bool { return m.Program != "pando" })
 	if at := m.Hashes.AgreedAt; !at.IsZero() {
 		fmt.Fprintf(con.Out, "The v3 keys last agreed with etcd's at %s, revision %d.\n", at.Format(time.RFC3339), m.Hashes.Revision)
-	} else if m.BesideEtcd && !allPando && !compat.IsOldEtcd(m.ClusterVersion) {
-		fmt.Fprintln(con.Out, "The v3 keys have not been found equal to etcd's since this member started.")
-	}
-	if len(m.Hashes.Differing) > 0 {
-		fmt.Fprintln(con.Out, "The v3 keys DIFFER from those of", strings.Join(m.Hashes.Differing, ", "))
 	}
 	if m.V2 != nil {
 		printComparison(con, *m.V2)
 	}
-	besideEtcd2 := strings.HasPrefix(m.ClusterVersion, "2.") && slices.ContainsFunc(m.Members, runsEtcd)
+	printList(con, "Not checked:", m.Unchecked)
+	printList(con, "Obstacles:", m.Obstacles)
 	switch {
-	case m.differs():
-		fmt.Fprintln(con.Out, `Do not continue the move yet. See "If the v2 keys differ" in reference/migration.md.`)
+	case len(m.Obstacles) > 0:
+		fmt.Fprintln(con.Out, "Do not continue the move yet. Remove the obstacles above, and run `pando migrate status` again.")
 	case m.justFinished:
 		fmt.Fprintln(con.Out, "This command has finished the move. No live move from etcd 3 is under way any more.")
-	case !m.BesideEtcd && !besideEtcd2:
-		fmt.Fprintln(con.Out, "No live move from etcd 3 is under way. Any earlier move is finished.")
-	case allPando:
+	case slices.ContainsFunc(m.Members, runsEtcd):
+		fmt.Fprintln(con.Out, "Members can be exchanged one at a time, in either direction.")
+	case m.BesideEtcd:
 		fmt.Fprintln(con.Out, "All members run Pando, and each can still go back to etcd. `pando migrate finish` ends that.")
 	default:
-		fmt.Fprintln(con.Out, "Members can be exchanged one at a time, in either direction.")
+		fmt.Fprintln(con.Out, "No live move from etcd 3 is under way. Any earlier move is finished.")
 	}
 	return nil
 }
@@ -206,8 +167,5 @@ func printComparison(con *console.Console, c migrate.Comparison) {
 			how = fmt.Sprintf("their etcd indexes are %d and %d", d.Indexes[0], d.Indexes[1])
 		}
 		fmt.Fprintf(con.Out, "The v2 keys DIFFER between %s and %s: %s\n", d.Between[0], d.Between[1], how)
-	}
-	for _, u := range c.Unread {
-		fmt.Fprintf(con.Out, "The v2 keys of %s were not compared: %s\n", u.Member, u.Reason)
 	}
 }

@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,8 +32,9 @@ type asker struct {
 
 // listed is a member as either API lists it.
 type listed struct {
-	ID, Name   string
-	ClientURLs []string
+	ID, Name             string
+	ClientURLs, PeerURLs []string
+	alarm                string // see hiddenAlarms
 }
 
 // Ask gathers the facts from a running cluster, through the first of the endpoints that answers.
@@ -68,15 +70,18 @@ func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 	}
 	var inside atomic.Bool
 	f.Members = peer.Each(v2.Members, func(m listed) Member {
-		found := Member{Name: cmp.Or(m.Name, m.ID)}
+		found := Member{Name: cmp.Or(m.Name, m.ID), PeerURLs: m.PeerURLs}
 		at, err := ask.Locate(ctx, m.ClientURLs, cfg.Endpoints, origin.Peer(m.ID))
 		if err != nil {
+			found.Unreached = err
 			return found
 		}
 		if slices.Contains(m.ClientURLs, at) {
 			inside.Store(true)
 		}
-		return a.identify(ctx, found, at)
+		found = a.identify(ctx, found, at)
+		found.Unhealthy = cmp.Or(m.alarm, found.Unhealthy)
+		return found
 	})
 	f.Outside = !inside.Load()
 	slices.SortFunc(f.Members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
@@ -95,12 +100,20 @@ func (a asker) version(ctx context.Context, endpoints []string) (endpoint string
 	return "", p, failed
 }
 
-// identify asks a member what it runs. Only Pando has /v2/snapshot, and refuses a POST there.
+// identify asks a member what it runs, and how it is. Only Pando has /v2/snapshot, and refuses a POST there.
 func (a asker) identify(ctx context.Context, found Member, endpoint string) Member {
 	_, p, err := a.version(ctx, []string{endpoint})
 	if err != nil {
+		found.Unreached = err
 		return found
 	}
+	a.cfg.Endpoints = []string{endpoint}
+	member, err := client.New(a.cfg)
+	if err != nil {
+		found.Unreached = err
+		return found
+	}
+	found.Condition = Examine(ctx, member)
 	if status, _ := a.do(ctx, http.MethodPost, endpoint+"/v2/snapshot", new(any)); status == http.StatusMethodNotAllowed {
 		found.Pando = true
 	} else {
@@ -129,10 +142,7 @@ func (a asker) askV3(ctx context.Context, endpoint string, f *Facts) (members []
 		return nil, err
 	}
 	defer stranger.Close()
-	// With authentication off this fails as such. It needs no rights, and is right with a certificate too.
-	_, err = stranger.Authenticate(ctx, "", "")
-	f.V3Auth = errors.Is(err, rpctypes.ErrAuthFailed)
-	if !f.V3Auth && !errors.Is(err, rpctypes.ErrAuthNotEnabled) {
+	if f.V3Auth, err = HasV3Auth(ctx, endpoint, a.cfg.TLS); err != nil {
 		return nil, fmt.Errorf("cannot tell whether authentication is on: %w", err)
 	}
 	if compat.IsOldEtcd(f.ClusterVersion) && !f.V3Auth {
@@ -155,10 +165,42 @@ func (a asker) askV3(ctx context.Context, endpoint string, f *Facts) (members []
 	} else if err != nil {
 		return nil, err
 	}
+	alarms := hiddenAlarms(ctx, stranger, f)
 	for _, m := range list.Members {
-		members = append(members, listed{fmt.Sprintf("%x", m.ID), m.Name, m.ClientURLs})
+		members = append(members, listed{fmt.Sprintf("%x", m.ID), m.Name, m.ClientURLs, m.PeerURLs, alarms[m.ID]})
 	}
 	return members, nil
+}
+
+// HasV3Auth reports whether v3 authentication is on. An empty login shows that without any rights.
+func HasV3Auth(ctx context.Context, endpoint string, certificates *tls.Config) (bool, error) {
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: certificates, Context: ctx, Logger: zap.NewNop()})
+	if err != nil {
+		return false, err
+	}
+	defer c.Close()
+	_, err = c.Authenticate(ctx, "", "")
+	if errors.Is(err, rpctypes.ErrAuthFailed) || errors.Is(err, rpctypes.ErrAuthNotEnabled) {
+		return errors.Is(err, rpctypes.ErrAuthFailed), nil
+	}
+	return false, err
+}
+
+// hiddenAlarms returns each member's alarm in a cluster of etcd 3.2, whose /health ignores alarms.
+func hiddenAlarms(ctx context.Context, c *clientv3.Client, f *Facts) map[uint64]string {
+	if compat.Minor(f.ClusterVersion) != "3.2" {
+		return nil
+	}
+	list, err := c.AlarmList(ctx)
+	if err != nil {
+		f.Unchecked = append(f.Unchecked, "the alarms: "+err.Error())
+		return nil
+	}
+	alarms := map[uint64]string{}
+	for _, a := range list.Alarms {
+		alarms[a.MemberID] = "ALARM " + a.Alarm.String()
+	}
+	return alarms
 }
 
 // askV3Data finds out whether there are v3 keys or leases.

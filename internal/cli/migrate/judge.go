@@ -2,10 +2,9 @@ package migrate
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
-
-	"go.uber.org/zap/zapcore"
 
 	"pando/internal/cluster/etcd3"
 	"pando/internal/compat"
@@ -26,16 +25,17 @@ const (
 
 // Judge says how the cluster can move.
 func Judge(f Facts) Report {
-	r := Report{ClusterVersion: f.ClusterVersion, Reasons: []string{}, Differences: differences(f)}
+	r := Report{ClusterVersion: f.ClusterVersion, Reasons: []string{}, Differences: differences(f), Verdict: judgeSettings(f)}
 	r.Members = append([]Member{}, f.Members...) // a list in JSON, never null
-	obstacles := f.Obstacles
-	if f.Config != nil && f.Config.APIs.V2InV3 != "" && !f.Config.APIs.V2Off {
-		obstacles = append(obstacles, "Pando does not serve v2 keys from v3's key space (--experimental-enable-v2v3)")
+	begun := slices.ContainsFunc(f.Members, func(m Member) bool { return m.Pando })
+	if begun && f.Running { // Pando's /version says nothing about the etcd that it has replaced
+		r.ClusterVersion, r.Differences = "", []string{}
 	}
+	r.Differences = append(r.Differences, warnings(f.Config)...)
 	switch version := f.ClusterVersion; {
-	case len(obstacles) > 0:
-		r.Move, r.Reasons, r.Next = Impossible, obstacles, nextFix
-	case slices.ContainsFunc(f.Members, func(m Member) bool { return m.Pando }):
+	case len(r.Obstacles) > 0:
+		r.Move = Impossible
+	case begun:
 		r.Move, r.Next = Begun, nextStatus
 	case strings.HasPrefix(version, "2.3."):
 		r.Move, r.Next = Live, nextExchange
@@ -48,33 +48,53 @@ func Judge(f Facts) Report {
 		r.Move, r.Next = Stopped, nextStop
 		r.Reasons = append(r.Reasons, "Pando runs in one cluster with etcd 2.3 and 3.2 to 3.5, and with no other version")
 	}
-	if r.Move == Live || r.Move == Begun {
-		judgeSilentMembers(f, &r)
+	judgeMembers(f, &r)
+	for _, o := range r.Obstacles {
+		r.Reasons = append(r.Reasons, o.String())
 	}
 	return r
 }
 
-// judgeSilentMembers puts a member that is down first in a live move. If the silent members may only be
-// out of the caller's reach, it withdraws the verdict, because their versions may forbid a live move.
-func judgeSilentMembers(f Facts, r *Report) {
+// judgeSettings returns the obstacles to any kind of move.
+func judgeSettings(f Facts) Verdict {
+	v := NewVerdict()
+	v.Obstacles, v.Unchecked = append(v.Obstacles, f.Obstacles...), append(v.Unchecked, f.Unchecked...)
+	if f.Config != nil && f.Config.APIs.V2InV3 != "" && !f.Config.APIs.V2Off {
+		v.Add(f.Self().Name, "keeps v2 keys in v3's key space (--experimental-enable-v2v3), where Pando does not serve them",
+			"Export those keys, remove the flag, and import the keys after the move")
+	}
+	for _, m := range f.Members {
+		for _, text := range m.PeerURLs {
+			if _, err := url.Parse(text); err != nil && len(f.Members) > 1 {
+				v.Add(m.Name, "has a peer URL that Pando cannot read: "+err.Error(), "Correct it with `etcdctl member update`")
+			}
+		}
+	}
+	return v
+}
+
+// judgeMembers adds the members that are not ready. A live move may begin at a member that is down. If the
+// silent members may only be out of the caller's reach, there is no verdict, because their versions may
+// forbid a live move.
+func judgeMembers(f Facts, r *Report) {
 	var silent []string
 	for _, m := range f.Members {
-		if f.Running && !m.Pando && m.Version == "" {
+		if m.Unreached != nil {
 			silent = append(silent, m.Name)
 		}
 	}
+	outOfReach := len(silent) > len(f.Members)/2 || (len(silent) > 0 && f.Outside)
+	for _, m := range f.Members {
+		m.Silent = m.Unreached != nil && !outOfReach
+		r.AddMember(m.Name, m.Condition)
+	}
 	switch {
-	case len(silent) == 0:
-	case f.Outside || len(silent) > len(f.Members)/2:
-		r.Reasons = []string{"could not ask " + Enumerate(silent) + ". The advertised client URLs may not be reachable from here"}
-		if r.Move == Live {
-			r.Move, r.Next = Unknown, nextInside
-		}
+	case len(r.Obstacles) == 0:
+	case outOfReach && r.Move == Live:
+		r.Move, r.Reasons, r.Next = Unknown, nil, nextInside
+	case outOfReach, r.Move == Stopped, len(r.Obstacles) > len(silent):
+		r.Next = nextFix
 	default:
-		for _, name := range silent {
-			r.Reasons = append(r.Reasons, "member "+name+" does not answer. If it is down, replace it first, "+
-				"because stopping another member could cost the quorum. If it is gone for good, remove it")
-		}
 		r.Next = fmt.Sprintf(nextSilent, Enumerate(silent))
 	}
 }
@@ -146,26 +166,4 @@ func whyNotLive(f Facts) (reasons []string) {
 		}
 	}
 	return reasons
-}
-
-// differences lists what Pando would do differently with this configuration and data.
-func differences(f Facts) []string {
-	all := []string{}
-	etcd3 := strings.HasPrefix(f.ClusterVersion, "3.")
-	if etcd3 && (f.Config == nil || f.Config.V3.KeepByDefault) {
-		all = append(all, "after the move, v3's history is compacted after an hour once the database is large, unless --auto-compaction-retention says otherwise")
-	}
-	decided := f.Config != nil && (f.Config.APIs.V2On || f.Config.APIs.V2Off)
-	if etcd3 && !compat.IsOldEtcd(f.ClusterVersion) && !decided && (!f.V3Auth || f.V2Keys) {
-		all = append(all, "after the move, the v2 API is served, and v3's passwords do not guard its keys; --enable-v2=false turns it off")
-	}
-	if f.Config == nil {
-		return all
-	}
-	for _, note := range f.Config.Notes {
-		if note.Level >= zapcore.WarnLevel {
-			all = append(all, note.Text)
-		}
-	}
-	return all
 }

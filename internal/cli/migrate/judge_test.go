@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -12,7 +13,11 @@ func TestJudge(t *testing.T) {
 	running := func(cluster string, auth bool, versions ...string) Facts {
 		f := Facts{Running: true, ClusterVersion: cluster, V3Auth: auth}
 		for _, v := range versions {
-			f.Members = append(f.Members, Member{Name: "m", Version: v, Pando: v == "pando"})
+			m := Member{Name: "m", Version: v, Pando: v == "pando"}
+			if v == "" {
+				m.Unreached = errors.New("no route")
+			}
+			f.Members = append(f.Members, m)
 		}
 		return f
 	}
@@ -26,6 +31,8 @@ func TestJudge(t *testing.T) {
 	}
 	outside := running("3.5.0", false, "3.5.33", "")
 	outside.Outside = true
+	brackets := running("3.3.0", false, "3.3.15", "3.3.15")
+	brackets.Members[1].PeerURLs = []string{"http://[127.0.0.1]:2380"}
 	for name, c := range map[string]struct {
 		facts Facts
 		want  Way
@@ -43,11 +50,11 @@ func TestJudge(t *testing.T) {
 		"3.3's directory":    {Facts{ClusterVersion: "3.3.0"}, Live, ""},
 		"3.2's directory":    {Facts{ClusterVersion: "3.2.0"}, Live, "at least etcd 3.2.10"},
 		"3.4 with keys":      {Facts{Running: true, ClusterVersion: "3.4.0", V3Keys: true}, Live, ""},
-		"all are silent":     {running("3.4.0", true, "", "", ""), Unknown, "could not ask m, m and m"},
-		"most are silent":    {running("3.4.0", false, "3.4.23", "", ""), Unknown, "could not ask m and m"},
-		"two of five":        {running("3.4.0", false, "3.4.23", "3.4.23", "3.4.23", "", ""), Live, "replace it first"},
+		"all are silent":     {running("3.4.0", true, "", "", ""), Unknown, "m could not be asked"},
+		"most are silent":    {running("3.4.0", false, "3.4.23", "", ""), Unknown, "m could not be asked"},
+		"two of five":        {running("3.4.0", false, "3.4.23", "3.4.23", "3.4.23", "", ""), Live, "Start it first"},
 		"one rules it out":   {running("3.4.0", true, "3.4.23", "", ""), Stopped, "3.4.44"},
-		"from outside":       {outside, Unknown, "could not ask m."},
+		"from outside":       {outside, Unknown, "m could not be asked"},
 		"3.4":                {running("3.4.0", false, "3.4.4", "3.4.23"), Live, ""},
 		"early 3.4":          {running("3.4.0", false, "3.4.3"), Stopped, "3.4.4"},
 		"early 3.5":          {running("3.5.0", false, "3.5.33", "3.5.2"), Stopped, "3.5.2"},
@@ -55,15 +62,16 @@ func TestJudge(t *testing.T) {
 		"an upgrade":         {running("3.4.0", false, "3.4.23", "3.5.33"), Stopped, "upgrade"},
 		"old rights":         {running("3.4.0", true, "3.4.23"), Stopped, "learner may join"},
 		"new rights":         {running("3.5.0", true, "3.5.30"), Live, ""},
-		"a silent member":    {running("3.5.0", false, "3.5.33", ""), Live, "replace it first"},
-		"silent in 2.3":      {running("2.3.0", false, "2.3.8", "2.3.8", ""), Live, "replace it first"},
+		"a silent member":    {running("3.5.0", false, "3.5.33", ""), Live, "Start it first"},
+		"silent in 2.3":      {running("2.3.0", false, "2.3.8", "2.3.8", ""), Live, "Start it first"},
 		"silent, and early":  {running("3.5.0", false, "3.5.2", ""), Stopped, "3.5.2"},
-		"silent, and begun":  {running("3.5.0", false, "3.5.33", "pando", ""), Begun, "replace it first"},
+		"silent, and begun":  {running("3.5.0", false, "3.5.33", "pando", ""), Begun, "Start it first"},
 		"2.3's directory":    {Facts{ClusterVersion: "2.3.0", Members: []Member{{Name: "m"}}}, Live, ""},
 		"begun":              {running("3.4.0", false, "3.4.23", "pando"), Begun, ""},
 		"a directory":        {Facts{ClusterVersion: "3.4.0", V3Auth: true}, Live, "3.4.44"},
-		"damage":             {Facts{Obstacles: []string{"the log is damaged"}}, Impossible, "damaged"},
+		"damage":             {Facts{Verdict: Verdict{Obstacles: []Obstacle{{Problem: "is damaged"}}}}, Impossible, "damaged"},
 		"lease checkpoints":  {configured("--experimental-enable-lease-checkpoint"), Stopped, "checkpoints"},
+		"IPv4 in brackets":   {brackets, Impossible, "member update"},
 		"v2 in v3":           {configured("--experimental-enable-v2v3=/v2"), Impossible, "v2v3"},
 	} {
 		r := Judge(c.facts)
@@ -94,5 +102,32 @@ func TestOldEtcdGetsNoAdviceForLaterVersions(t *testing.T) {
 		if strings.Contains(report, "learner") || strings.Contains(report, "--enable-v2") {
 			t.Error(report)
 		}
+	}
+}
+
+func TestDifferencesDependOnTheVersion(t *testing.T) {
+	for text, c := range map[string]struct{ with, without string }{
+		"/version":        {"2.3.8", "3.1.16"},
+		"`;`":             {"2.3.8 3.3.27 3.4.22 3.5.6", "3.4.23 3.5.7 3.6.0"},
+		"SHA-1":           {"2.3.8 3.4.24 3.5.7", "3.4.25 3.5.8"},
+		"negative serial": {"3.1.16 3.4.35 3.5.18", "3.4.36 3.5.19"},
+		"needs a login":   {"3.3.15 3.4.41 3.5.27 3.6.8", "3.4.42 3.5.28 3.7.0"},
+		"snapshot status": {"3.2.26", "2.3.8 3.2.27 3.3.15"},
+		"etcdctl backup":  {"3.3.15 3.5.33", "2.3.8 3.6.0"},
+	} {
+		for _, version := range strings.Fields(c.with + " " + c.without) {
+			f := Facts{ClusterVersion: version[:3] + ".0", Members: []Member{{Version: version}}, V2Keys: true, V3Auth: true}
+			named := strings.Contains(fmt.Sprint(Judge(f).Differences), text)
+			if named != strings.Contains(c.with, version) {
+				t.Errorf("etcd %s: %s is named: %t", version, text, named)
+			}
+		}
+	}
+}
+
+func TestPandosVersionIsNotTakenForEtcds(t *testing.T) {
+	r := Judge(Facts{Running: true, ClusterVersion: "3.5.0", Members: []Member{{Pando: true}, {Version: "3.3.25"}}})
+	if r.ClusterVersion != "" || len(r.Differences) > 0 {
+		t.Errorf("%+v", r)
 	}
 }

@@ -3,7 +3,10 @@
 // members' v2 keys. It only reads.
 //
 //	migrate.go    the facts about a cluster, and the report
+//	verdict.go    the list of obstacles, which `migrate check` and `migrate status` share
+//	certificates.go  the facts, from a member's certificates
 //	judge.go      from the facts to the report
+//	differences.go  what would behave differently, by the version of etcd
 //	endpoints.go  the facts, from running members
 //	compare.go    the comparison of the v2 keys
 package migrate
@@ -23,8 +26,8 @@ type Facts struct {
 	V2Keys                          bool
 	// Config is etcd's configuration as Pando reads it, nil if none was given or it is refused.
 	Config *config.Config
-	// Obstacles are errors that would keep Pando from starting.
-	Obstacles []string
+	// Verdict has the obstacles that would keep Pando from serving in any kind of move.
+	Verdict
 }
 
 // Member is one member of the cluster.
@@ -32,6 +35,9 @@ type Member struct {
 	Name    string `json:"name"`
 	Version string `json:"version,omitempty"` // of etcd; "" if it is unknown, or if the member runs Pando
 	Pando   bool   `json:"pando,omitempty"`
+
+	PeerURLs  []string `json:"-"`
+	Condition `json:"-"`
 }
 
 // Way is how a cluster can move.
@@ -51,7 +57,8 @@ type Report struct {
 	Move           Way      `json:"move"`
 	ClusterVersion string   `json:"clusterVersion"`
 	Members        []Member `json:"members"`
-	Reasons        []string `json:"reasons"`     // for that way, and its conditions
+	Reasons        []string `json:"reasons"`     // for that way, with its conditions and obstacles
 	Differences    []string `json:"differences"` // what would behave differently
 	Next           string   `json:"next"`
+	Verdict
 }

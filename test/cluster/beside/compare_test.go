@@ -3,26 +3,22 @@
 package etcd3
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
-	"go.uber.org/zap"
-
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
-	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
-// TestComparisonUnderLoad makes 50 comparisons beside each etcd, while keys change and expire.
+// TestComparisonUnderLoad asks for 100 verdicts beside each etcd, while keys change and expire. None
+// may name an obstacle.
 func TestComparisonUnderLoad(t *testing.T) {
 	t.Parallel()
 	for name, find := range map[string]func(*testing.T) string{
@@ -40,16 +36,17 @@ func TestComparisonUnderLoad(t *testing.T) {
 				return !strings.Contains(text, "not_decided") && !strings.Contains(text, `"3.0.0"`)
 			})
 			pando.MustPut("/binary", "\xff\xfe<")
-			pando.Stop()
-			start(pando, cluster.At(t, ""), "--enable-v2")
 			for _, m := range c.Members() {
 				defer churn(t, m)()
 			}
-			for range 50 {
-				server.Until(t, "a comparison of all members", func() bool { // a difference fails the command
-					out := server.Pando(t, "migrate", "status", "--endpoints", pando.Endpoint)
-					return strings.Contains(out, "agree on m0, m1 and m2") && strings.Contains(out, "can be exchanged")
-				})
+			at := " --endpoints " + pando.Endpoint
+			for range 30 {
+				run(t, 0, "migrate check --data-dir "+pando.Dir+at, "can move live")
+			}
+			pando.Stop()
+			start(pando, cluster.At(t, ""), "--enable-v2")
+			for range 70 {
+				run(t, 0, "migrate status"+at, "agree on m0, m1 and m2", "can be exchanged")
 			}
 		})
 	}
@@ -99,7 +96,7 @@ func TestComparisonFindsDifferences(t *testing.T) {
 			}
 			b.Stop()
 			run(t, 0, "migrate status --endpoints "+a.Endpoint, "m1 were not compared: no answer")
-			changeSnapshot(t, b, c.change)
+			content.ChangeSnapshot(t, b.Dir, c.change)
 			b.Start()
 			g.Settle()
 			run(t, 5, "migrate status --endpoints "+a.Endpoint, "The v2 keys DIFFER between", c.says, "Do not continue")
@@ -109,16 +106,4 @@ func TestComparisonFindsDifferences(t *testing.T) {
 			}
 		})
 	}
-}
-
-func changeSnapshot(t *testing.T, m *cluster.Member, change func(state map[string]any)) {
-	files := snap.New(zap.NewNop(), filepath.Join(m.Dir, "member", "snap"))
-	newest, err := files.Load()
-	must.Succeed(t, err)
-	var state map[string]any
-	must.Succeed(t, json.Unmarshal(newest.Data, &state))
-	change(state)
-	newest.Data, err = json.Marshal(state)
-	must.Succeed(t, err)
-	must.Succeed(t, files.SaveSnap(newest))
 }

@@ -34,7 +34,7 @@ func TestMoveBeginsAtTheMemberThatIsDown(t *testing.T) {
 	g.agree()
 	c.Stop()
 	g.put(a, "k", "1")
-	run(t, 0, "migrate check --endpoints "+a.Endpoint, "can move live", "Next: start pando on "+c.Name+" ")
+	run(t, 0, "migrate check --endpoints "+a.Endpoint, "not ready for its live move", "Next: start pando on "+c.Name+" ")
 	run(t, 2, "migrate check --endpoints "+c.Endpoint, "give its --data-dir")
 	start(c, g.pando)
 	g.exchange(b, g.pando)
@@ -85,7 +85,7 @@ func TestThroughPublishedPorts(t *testing.T) {
 	a := g.Members()[0]
 	all := " --endpoints " + strings.Join(cluster.Endpoints(g.Members()), ",")
 	g.agree()
-	run(t, 2, "migrate check --endpoints "+a.Endpoint, "no verdict", "could not ask m1 and m2", "in the members' network")
+	run(t, 2, "migrate check --endpoints "+a.Endpoint, "no verdict", "m1 could not be asked", "m2 could not be asked", "in the members' network")
 	run(t, 0, "migrate check"+all, "can move live")
 	g.exchange(a, g.pando)
 	run(t, 0, "migrate status --endpoints "+a.Endpoint, "m0 were not compared", "m1 were not compared", "m2 were not compared")

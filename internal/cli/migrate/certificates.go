@@ -1,0 +1,82 @@
+package migrate
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"net/url"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"pando/internal/ports"
+	"pando/tlsconfig"
+)
+
+const reissue = `Replace the file while etcd still runs: see "Old certificates" in reference/tls.md`
+
+// CheckCertificates loads the certificates of f.Config as a start does, and logs the same warnings.
+// In a cluster, it also verifies the peer certificate as a member with the same settings would.
+func (f *Facts) CheckCertificates(log *zap.Logger) {
+	peers, err := ports.TryCertificates(*f.Config, log)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission): // this may be another machine
+		f.Unchecked = append(f.Unchecked, "the certificates: "+err.Error())
+	case err != nil:
+		f.Add(f.Self().Name, "would not start: "+err.Error(), reissue)
+	}
+	if peers == nil || len(f.Members) < 2 {
+		return
+	}
+	if err := f.verifyPeer(peers); err != nil {
+		f.Add(f.Self().Name, "has a peer certificate that Pando refuses: "+err.Error(), reissue)
+	}
+}
+
+// Self returns the member whose settings were given. It has no name if no member matches them.
+func (f *Facts) Self() Member {
+	if f.Config == nil {
+		return Member{}
+	}
+	if i := slices.IndexFunc(f.Members, func(m Member) bool { return m.Name == f.Config.Name }); i >= 0 {
+		return f.Members[i]
+	}
+	return Member{PeerURLs: f.Config.AdvertisePeer}
+}
+
+func (f *Facts) verifyPeer(peers *tlsconfig.Source) error {
+	shown, _ := peers.InUse()
+	if len(shown) == 0 {
+		return nil
+	}
+	for _, text := range f.Self().PeerURLs {
+		u, err := url.Parse(text) // Judge reports a URL that cannot be parsed
+		if err != nil || u.Scheme != "https" {
+			continue
+		}
+		err = verify(peers, shown[0], u.Hostname(), x509.ExtKeyUsageServerAuth)
+		if err == nil && f.Config.PeerTLS.ClientCertAuth {
+			err = verify(peers, shown[len(shown)-1], "", x509.ExtKeyUsageClientAuth)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func verify(peers *tlsconfig.Source, pair *tls.Certificate, host string, usage x509.ExtKeyUsage) error {
+	chain := x509.NewCertPool()
+	for _, der := range pair.Certificate[1:] {
+		c, err := x509.ParseCertificate(der)
+		if err != nil {
+			return err
+		}
+		chain.AddCert(c)
+	}
+	_, err := pair.Leaf.Verify(x509.VerifyOptions{
+		Roots: peers.Client().RootCAs, Intermediates: chain, DNSName: host, KeyUsages: []x509.ExtKeyUsage{usage},
+	})
+	return err
+}

@@ -1,0 +1,168 @@
+//go:build long
+
+package verdicts
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+
+	"pando/client"
+	"pando/test/harness/clitest"
+	"pando/test/harness/server"
+)
+
+func TestWithStubs(t *testing.T) {
+	for name, m := range moves {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			settings := []string{"--name", "m0", "--data-dir", dir, "--listen-peer-urls", m.stubPeerURL()}
+			if m.peerTLS != nil {
+				settings = append(settings, m.peerTLS(t)...)
+			}
+			m.judge(t, startStubs(t, m), settings)
+			if written, _ := os.ReadDir(dir); len(written) > 0 {
+				t.Errorf("the command has written %v", written)
+			}
+		})
+	}
+}
+
+func TestCheckSaysWhatItCouldNotCheck(t *testing.T) {
+	check := "migrate check --timeout 30s --endpoints " + startStubs(t, move{etcd: "3.4"})
+	clitest.Says(t, 0, strings.Fields(check), "can move live", "Not checked", "the data directory", "the settings")
+	elsewhere := " -- --listen-peer-urls https://localhost:2380 --peer-cert-file /none/cert --peer-key-file /none/key"
+	clitest.Says(t, 0, strings.Fields(check+elsewhere), "can move live", "the certificates: --peer-cert-file /none/cert")
+}
+
+func (m move) stubPeerURL() string { return server.Scheme(m.peerTLS != nil) + "localhost:2380" }
+
+// stub responds on a client port as one member of a cluster in that state does. Its ID is its number plus 1.
+type stub struct {
+	pb.UnimplementedAuthServer
+	pb.UnimplementedClusterServer
+	pb.UnimplementedKVServer
+	pb.UnimplementedMaintenanceServer
+	move
+	number  int
+	members []client.Member
+}
+
+// startStubs returns the endpoint of m0.
+func startStubs(t *testing.T, m move) string {
+	var ports []*httptest.Server
+	var members []client.Member
+	for i := range m.size() {
+		ports = append(ports, httptest.NewUnstartedServer(nil))
+		members = append(members, client.Member{
+			ID: fmt.Sprint(i + 1), Name: fmt.Sprint("m", i), ClientURLs: []string{"http://" + ports[i].Listener.Addr().String()},
+		})
+	}
+	if m.fault == neverStarted {
+		members = append(members, client.Member{ID: "4"})
+	}
+	for i, port := range ports {
+		t.Cleanup(port.Close)
+		s := &stub{move: m, number: i, members: members}
+		port.Config.Handler, port.Config.Protocols = s.routes(), new(http.Protocols)
+		port.Config.Protocols.SetHTTP1(true)
+		port.Config.Protocols.SetUnencryptedHTTP2(true)
+		if !s.has(frozen) {
+			port.Start()
+		}
+	}
+	return ports[0].URL
+}
+
+func (s *stub) has(f fault) bool { return s.fault == f && s.number == len(s.members)-1 }
+
+func (s *stub) version() string { return s.etcd + ".21" }
+
+func (s *stub) routes() http.Handler {
+	if s.has(down) { // a closed port might go to another test's stub
+		return http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	}
+	rpc := grpc.NewServer()
+	pb.RegisterAuthServer(rpc, s)
+	pb.RegisterClusterServer(rpc, s)
+	pb.RegisterKVServer(rpc, s)
+	pb.RegisterMaintenanceServer(rpc, s)
+	mux := http.NewServeMux()
+	mux.Handle("POST /", rpc)
+	type object = map[string]any
+	alarmed := s.fault == alarm && s.etcd != "3.2"
+	key := object{"key": "/k", "value": fmt.Sprint(s.has(otherV2Keys)), "modifiedIndex": 5}
+	for path, body := range map[string]any{
+		"/version":       object{"etcdserver": s.version(), "etcdcluster": s.etcd + ".0"},
+		"/health":        object{"health": fmt.Sprint(!alarmed && !s.has(behind))},
+		"/v2/members":    object{"members": s.members},
+		"/v2/stats/self": object{"id": s.members[s.number].ID},
+		"/v2/keys/":      object{"action": "get", "node": object{"dir": true, "nodes": []object{key}}},
+		"/v2/migration":  s.migration(),
+	} {
+		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Etcd-Cluster-Id", "c")
+			w.Header().Set("X-Etcd-Index", "9")
+			_ = json.NewEncoder(w).Encode(body) // the command reports a broken response
+		})
+	}
+	return mux
+}
+
+func (s *stub) migration() client.Migration {
+	state := client.Migration{BesideEtcd: !s.stopped && !s.finished, ClusterVersion: s.etcd + ".0"}
+	for i, m := range s.members {
+		seen := client.MigrationMember{ID: m.ID, Name: m.Name, Program: "etcd", Version: s.version(), Leader: i == 0}
+		if i < s.pandos {
+			seen.Program, seen.Version = "pando", "1.10.0"
+		}
+		state.Members = append(state.Members, seen)
+	}
+	switch s.fault {
+	case down, frozen, neverStarted:
+		last := &state.Members[len(s.members)-1]
+		last.Program, last.Version = "", ""
+	}
+	if s.fault == otherV3Keys || s.pandos == s.size() { // the list outlasts the last etcd
+		state.Hashes.Differing = []string{"3 (m2)"}
+	}
+	return state
+}
+
+func (s *stub) Authenticate(context.Context, *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
+	if s.fault == passwords {
+		return nil, rpctypes.ErrGRPCAuthFailed
+	}
+	return nil, rpctypes.ErrGRPCAuthNotEnabled
+}
+
+func (s *stub) MemberList(context.Context, *pb.MemberListRequest) (*pb.MemberListResponse, error) {
+	list := &pb.MemberListResponse{}
+	for i, m := range s.members {
+		list.Members = append(list.Members, &pb.Member{
+			ID: uint64(i + 1), Name: m.Name, ClientURLs: m.ClientURLs, PeerURLs: []string{s.stubPeerURL()},
+		})
+	}
+	return list, nil
+}
+
+func (s *stub) Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error) {
+	return &pb.RangeResponse{}, nil
+}
+
+func (s *stub) Alarm(context.Context, *pb.AlarmRequest) (*pb.AlarmResponse, error) {
+	if s.fault != alarm {
+		return &pb.AlarmResponse{}, nil
+	}
+	return &pb.AlarmResponse{Alarms: []*pb.AlarmMember{{MemberID: 3, Alarm: pb.AlarmType_NOSPACE}}}, nil
+}
