@@ -33,6 +33,6 @@ EXPOSE 2379 2380 4001 7001
 ENV PANDO_DEFAULT_DATA_DIR=/data \
     PANDO_DEFAULT_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \
     PANDO_DEFAULT_ADVERTISE_CLIENT_URLS=http://localhost:2379
-# There is no shell and no curl in here. It asks where the variables say; flags behind the image's name it does not see.
+# There is no shell and no curl in here. The check reads the variables, and the server's flags if the server is process 1.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s CMD ["/pando", "health"]
 ENTRYPOINT ["/pando"]

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"pando/config"
@@ -26,6 +28,7 @@ const healthUsage = `Usage: pando health [flags]
 Asks the server on this machine that has these flags and variables whether it is
 healthy: exit code 0 if it is and 1 if it is not. The flags are those of the server,
 see pando --help; without any it is the one at http://localhost:2379.
+In a container whose process 1 is the server, the default is the flags of that process.
 
 With --endpoints URL,... it takes the client's flags instead, and asks each of those.
 Without flags it finds a member that was started with --init or --join, as the client does.
@@ -43,7 +46,7 @@ func runHealth(p *program, args []string) int {
 	if ctl.NamesEndpoints(args) || len(args) == 0 && dirOfRootEnv() != "" {
 		return ctl.Main(p.name, append(asClient, args...))
 	}
-	cfg, err := config.Parse(args)
+	cfg, err := healthConfig(args)
 	if err != nil {
 		return p.refuse(err)
 	}
@@ -67,6 +70,31 @@ func runHealth(p *program, args []string) int {
 	}
 	_ = p.format.Println(p.out, output.Health(nil), answer) // the exit code is about the server alone
 	return 0
+}
+
+// healthConfig parses the command's flags. Without any, it takes the flags of process 1 if that
+// process is a server of this program, as in the container image.
+func healthConfig(args []string) (*config.Config, error) {
+	first, _ := os.Stat("/proc/1/exe") // SameFile is false for a missing file
+	own, _ := os.Stat("/proc/self/exe")
+	if len(args) > 0 || !os.SameFile(first, own) {
+		return config.Parse(args)
+	}
+	line, _ := os.ReadFile("/proc/1/cmdline") // an empty line has no flags
+	words := strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")[1:]
+	for len(words) > 0 && namesServer(words[0]) {
+		words = words[1:]
+	}
+	if cfg, err := config.Parse(words); err == nil {
+		return cfg, nil
+	}
+	return config.Parse(nil) // process 1 runs another command
+}
+
+// namesServer reports whether a word may precede the flags of a server.
+func namesServer(word string) bool {
+	c := find(word)
+	return isProgram(word) || (c != nil && c.name == "serve")
 }
 
 // meansLocalMember reports whether the client finds a member, and no variable names another address.

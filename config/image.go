@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"pando/internal/datadir"
 )
@@ -54,6 +55,21 @@ func (f *flags) usesImageDataDir() bool {
 	return f.inImage && f.from["data-dir"] == packagedPrefix+variable("data-dir")
 }
 
+// openedByImage refuses the image's default for the client port, because etcd's default is localhost.
+// Bitnami's image listens on all addresses too.
+func (f *flags) openedByImage() error {
+	const name = "listen-client-urls"
+	dir := fullPath(f.dataDir)
+	ofBitnami := strings.HasPrefix(dir, bitnamiVolume) || dir == bitnamiClaim
+	if ofBitnami || f.from[name] != packagedPrefix+variable(name) {
+		return nil
+	}
+	everywhere := Redacted(f.listenClient.String())
+	return refuse("without --%s, etcd served this data only on localhost, but this image would serve it on all addresses. "+
+		"Set ETCD_LISTEN_CLIENT_URLS=%s to keep the data private, or ETCD_LISTEN_CLIENT_URLS=%s to open the port",
+		name, strings.Replace(everywhere, "0.0.0.0", "localhost", 1), everywhere)
+}
+
 // noteUnusedVolume warns because the keys may be in an anonymous volume, which a new container lacks.
 func (f *flags) noteUnusedVolume() {
 	if f.usesImageDataDir() && exists(bitnamiVolume) {
@@ -63,8 +79,8 @@ func (f *flags) noteUnusedVolume() {
 }
 
 // CheckNewMember returns an *ExitError if a member in the container image would begin empty beside
-// etcd's data. Parse does not check this, because the image's health check calls Parse without the
-// server's flags.
+// etcd's data. Parse does not check this, because the image's health check may call Parse without
+// the server's flags.
 func (c *Config) CheckNewMember() error {
 	if c.ProxyMode || c.Enrollment.Join != "" || c.Offsite.Restore != "" { // the keys come from elsewhere
 		return nil

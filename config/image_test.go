@@ -62,3 +62,12 @@ func TestBitnamisRootPasswordIsNotTakenForProtection(t *testing.T) {
 		}
 	}
 }
+
+func TestBitnamisDataIsServedOnAllAddresses(t *testing.T) {
+	image := brought(t, "Dockerfile", "/data")
+	for dir, refused := range map[string]bool{"/bitnami/etcd/data": false, "/data/data": false, "/etcd-data": true} {
+		if err := must(t, image, "--data-dir", dir).openedPort; (err != nil) != refused {
+			t.Errorf("%s: %v", dir, err)
+		}
+	}
+}

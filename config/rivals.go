@@ -29,8 +29,9 @@ func (f *flags) chooseDataDir() error {
 	return nil
 }
 
-// CheckTakeover is for a data directory that etcd 3 has written. It returns an *ExitError if Pando
-// would serve the keys without TLS where etcd did not. A member that Pando already runs continues.
+// CheckTakeover is for a data directory that etcd has written. It returns an *ExitError if Pando would
+// serve the keys without TLS where etcd did not, or on more addresses. A member that Pando already
+// runs continues.
 func (c *Config) CheckTakeover() error {
 	if c.openedPort == nil || usedByPando(c.DataDir) {
 		return nil
@@ -56,7 +57,7 @@ func (f *flags) openedPort(apis APIs) error {
 				f.value("config-file"), name, Redacted(o.inFile), o.source, Redacted(o.winner))
 		}
 	}
-	return nil
+	return f.openedByImage()
 }
 
 // opensPlainPort reports whether the file has a URL with TLS, and the override adds a URL without TLS.

@@ -1,8 +1,12 @@
 package takeover
 
 import (
+	"slices"
+
+	"pando/backup"
 	"pando/config"
 	"pando/fsys"
+	"pando/internal/compat"
 	"pando/raft/wal"
 )
 
@@ -14,16 +18,25 @@ func CheckSettings(cfg *config.Config) error {
 	return CheckPorts(cfg)
 }
 
-// CheckPorts returns the refusal of Config.CheckTakeover if etcd 3 has written the member's log.
+// CheckPorts returns the refusal of Config.CheckTakeover if etcd has written the member's log.
 // Only the log tells etcd's directory from a directory of Pando 1.0.0, which has no file of its own.
 func CheckPorts(cfg *config.Config) error {
 	refusal := cfg.CheckTakeover()
-	if refusal == nil {
-		return nil
-	}
-	byEtcd3, _ := wal.Etcd3(fsys.OS, cfg.WALDir) // the start reports a log that cannot be read
-	if !byEtcd3 {
+	if refusal == nil || !writtenByEtcd(cfg) {
 		return nil
 	}
 	return refusal
+}
+
+// writtenByEtcd is false for a log that cannot be read, which the start reports. The log of etcd 2.3 has
+// Pando's format, so it has to be replayed.
+func writtenByEtcd(cfg *config.Config) bool {
+	if byEtcd3, err := wal.Etcd3(fsys.OS, cfg.WALDir); byEtcd3 || err != nil {
+		return byEtcd3
+	}
+	found, err := backup.Directory{DataDir: cfg.DataDir, WALDir: cfg.WALDir}.Inspect(backup.Visitor{})
+	if err != nil {
+		return false
+	}
+	return slices.ContainsFunc(found.Members, compat.IsEtcd) && !slices.ContainsFunc(found.Members, compat.IsPando)
 }

@@ -32,7 +32,10 @@ func leaveData(t *testing.T, command, value string) {
 	sh.Must(t, "podman rm --force --time 60 old")
 }
 
-const asBitnami = "--user 1001:0 -e ETCD_DATA_DIR=/bitnami/etcd/data "
+const (
+	asBitnami   = "--user 1001:0 -e ETCD_DATA_DIR=/bitnami/etcd/data "
+	onLocalhost = "ETCD_LISTEN_CLIENT_URLS=http://localhost:2379"
+)
 
 func TestAChangeOfTheImageAloneSaysWhatToAdd(t *testing.T) {
 	importEtcd(t)
@@ -63,7 +66,12 @@ func TestAChangeOfTheImageAloneSaysWhatToAdd(t *testing.T) {
 			} else {
 				c.command += " --data-dir " + found[2]
 			}
-			run(t, "moved", options+" --user "+found[3], c.command)
+			options += " --user " + found[3] + " "
+			if c.former != asBitnami {
+				sh.Fails(t, "podman run --rm --timeout 60 "+options+sh.Image+" "+c.command, onLocalhost)
+				options += "-e " + onLocalhost
+			}
+			run(t, "moved", options, c.command)
 			awaitHealthy(t, "moved")
 			sh.Await(t, in("moved")+"etcdctl get old", "of-etcd")
 		})
@@ -83,14 +91,14 @@ func TestOrdinaryStartsBesideOtherVolumes(t *testing.T) {
 
 	const unused = "the volume at /bitnami/etcd is not used"
 	for name, c := range map[string]struct{ options, args, value, log string }{
-		"a flag that the health check lacks": {bitnami + "--user 1001:0", "--data-dir /bitnami/etcd/data", "of-etcd", ""},
-		"a member of the last release":       {bitnami + own, "", "of-pando", unused},
-		"an empty volume":                    {volume(t, "/bitnami/etcd", ""), "", "", unused},
-		"a working directory":                {etcd + "--user 0 --workdir /var/lib/etcd", "--data-dir store", "of-etcd", ""},
-		"a chosen directory":                 {bitnami + "-e PANDO_DATA_DIR=/data", "", "", ""},
-		"private certificates":               {volume(t, "/var/lib/etcd", "touch ca.crt; chmod 700 ."), "", "", ""},
-		"a flag that ends with etcd":         {volume(t, "/var/lib/etcd", "chown 65532 ."), "--data-dir=/var/lib/etcd", "", ""},
-		"a command of Kubernetes":            {"--entrypoint etcd", "--name a", "", ""},
+		"the directory in a flag":      {bitnami + "--user 1001:0", "--data-dir /bitnami/etcd/data", "of-etcd", ""},
+		"a member of the last release": {bitnami + own, "", "of-pando", unused},
+		"an empty volume":              {volume(t, "/bitnami/etcd", ""), "", "", unused},
+		"a working directory":          {etcd + "--user 0 --workdir /var/lib/etcd -e " + onLocalhost, "--data-dir store", "of-etcd", ""},
+		"a chosen directory":           {bitnami + "-e PANDO_DATA_DIR=/data", "", "", ""},
+		"private certificates":         {volume(t, "/var/lib/etcd", "touch ca.crt; chmod 700 ."), "", "", ""},
+		"a flag that ends with etcd":   {volume(t, "/var/lib/etcd", "chown 65532 ."), "--data-dir=/var/lib/etcd", "", ""},
+		"a command of Kubernetes":      {"--entrypoint etcd", "--name a", "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, "ordinary", c.options, c.args)
