@@ -60,12 +60,12 @@ func TestClusterMovesFromEtcd(t *testing.T) {
 	_, machines, c := startEtcds(t)
 	for _, m := range machines {
 		install(t, m)
+		m.Await(manual.Block(t, "migrate-check"), "This cluster can move live")
 	}
-	check := manual.Session(t, "migrate-check")[0].Command
-	says(t, machines[0].Run(check), "This cluster can move live")
 	for i, m := range machines {
 		replaceEtcd(t, m)
 		c.check("the move of " + m.Name)
+		m.Run(manual.Block(t, "migrate-wait"))
 		if i < len(machines)-1 {
 			m.Await(manual.Session(t, "migrate-status")[0].Command, "directories agree on a, b and c")
 		}

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"pando/test/harness/certs"
 	sh "pando/test/harness/containers"
 	"pando/test/harness/manual"
 	"pando/test/harness/must"
@@ -43,7 +45,8 @@ func TestThreeMembersMoveAndGoBack(t *testing.T) {
 	server.Repeat(t, 100*time.Millisecond, w.add)
 	w.check(t)
 
-	sh.Await(t, docker+manual.Block(t, "container-check"), "can move live")
+	shell := docker + manual.Block(t, "container-client")
+	sh.Await(t, shell+manual.Block(t, "container-check"), "can move live")
 	for _, name := range members {
 		block := func(title string) string { return strings.ReplaceAll(manual.Block(t, title), "etcd1", name) }
 		if name == "etcd3" {
@@ -51,7 +54,7 @@ func TestThreeMembersMoveAndGoBack(t *testing.T) {
 			edit("volume", `services: {etcd3: {volumes: ["./etcd3-data:/var/lib/etcd/etcd3.etcd"]}}`)
 		}
 		edit(name, block("container-service"))
-		sh.Must(t, docker+block("container-replace"))
+		sh.Must(t, shell+block("container-replace"), "pando 1.")
 		awaitHealthy(t, name)
 		sh.Await(t, "podman exec "+name+" etcdctl endpoint health")
 		w.check(t)
@@ -69,6 +72,40 @@ func TestThreeMembersMoveAndGoBack(t *testing.T) {
 		w.check(t)
 	}
 	t.Logf("%d writes were acknowledged", len(w.acknowledged()))
+}
+
+// The members have mutual TLS in their flags, and advertise 0.0.0.0.
+func TestMoveWithTLSInFlags(t *testing.T) {
+	importEtcd(t)
+	ca := certs.NewAuthority(t, "ca")
+	pair := ca.Sign(t, certs.Leaf{Name: "member", Hosts: []string{"etcd1", "etcd2", "etcd3"}})
+	compose := regexp.MustCompile(` -advertise-client-urls .*`).ReplaceAllString(string(must.Read(t, "test/program/image/testdata/etcd.yml")),
+		" -advertise-client-urls https://0.0.0.0:2379 -listen-client-urls https://0.0.0.0:2379"+
+			" -cert-file /tls/cert -key-file /tls/key -trusted-ca-file /tls/ca -client-cert-auth")
+	t.Chdir(t.TempDir())
+	t.Setenv("COMPOSE_FILE", "etcd.yml:tls.yml")
+	certs.Write(t, "etcd.yml", []byte(strings.Replace(compose, "ETCD_LISTEN_CLIENT_URLS", "#", 1)))
+	certs.Write(t, "tls.yml", []byte(`services:
+  etcd1: {volumes: ["./tls:/tls", "./1:/var/lib/etcd"]}
+  etcd2: {volumes: ["./tls:/tls", "./2:/var/lib/etcd"]}
+  etcd3: {volumes: ["./tls:/tls"]}`))
+	certs.Write(t, "moved.yml", []byte(manual.Block(t, "container-service")))
+	sh.Must(t, fmt.Sprintf("mkdir 1 2 tls; cd tls; cp %s ca; cp %s cert; cp %s key", ca.File, pair.Cert, pair.Key))
+	serveCompose(t)
+	sh.Must(t, "podman tag "+sh.Image+" docker.io/library/pando; "+up)
+
+	secure := strings.NewReplacer("http:", "https:", ")", " --ca-file /tls/ca --cert-file /tls/cert --key-file /tls/key --timeout 20s)")
+	shell := docker + secure.Replace(manual.Block(t, "container-client"))
+	if out := sh.Await(t, shell+manual.Block(t, "container-check"), "can move live"); strings.Contains(out, "Not checked") {
+		t.Error(out)
+	}
+	t.Setenv("COMPOSE_FILE", "etcd.yml:tls.yml:moved.yml")
+	sh.Must(t, shell+manual.Block(t, "container-replace"), "agree on etcd1, etcd2 and etcd3", "can be exchanged")
+	awaitHealthy(t, "etcd1")
+	sh.Fails(t, "podman exec etcd1 pando health --listen-client-urls http://127.0.0.1:2379", "HTTPS server")
+	sh.Must(t, "podman kill --signal STOP etcd1")
+	sh.Fails(t, "podman exec etcd1 pando health", "not healthy")
+	sh.Must(t, "podman kill --signal CONT etcd1")
 }
 
 // writes remembers the keys of both APIs whose writes were acknowledged, as responses spell them.
