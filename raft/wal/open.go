@@ -274,7 +274,8 @@ func (w *WAL) read(r *replayer) (end *scanner, bad *badRecord, err error) {
 		if bad = asBad(err); bad == nil {
 			return nil, nil, err
 		}
-		if !bad.torn || i < len(w.segments)-1 {
+		unfinished := bad.torn || (w.options.Shared && end.appendedSince())
+		if !unfinished || i < len(w.segments)-1 {
 			return nil, nil, damaged(s, bad)
 		}
 	}

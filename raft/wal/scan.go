@@ -148,6 +148,16 @@ func (s *scanner) zeroFrame() error {
 	return io.EOF
 }
 
+// appendedSince reports whether a running etcd has written a frame at off since the scanner saw zeros there.
+func (s *scanner) appendedSince() bool {
+	now := make([]byte, frameSize)
+	if readFull(s.seg.file, now, s.off) != nil || allZero(now) {
+		return false
+	}
+	seen, err := s.win.bytes(s.off, frameSize)
+	return err == nil && allZero(seen)
+}
+
 // openBatch checks the batch whose preamble is at off.
 func (s *scanner) openBatch(left int64) error {
 	if left < preambleSize {
