@@ -2,13 +2,13 @@
 // by the rules that a starting member applies (package etcd3). During a live move, it compares the
 // members' v2 keys. It only reads.
 //
-//	migrate.go    the facts about a cluster, and the report
-//	verdict.go    the list of obstacles, which `migrate check` and `migrate status` share
+//	migrate.go       the facts about a cluster, and the report
+//	verdict.go       the list of obstacles, which `migrate check` and `migrate status` share
 //	certificates.go  the facts, from a member's certificates
-//	judge.go      from the facts to the report
-//	differences.go  what would behave differently, by the version of etcd
-//	endpoints.go  the facts, from running members
-//	compare.go    the comparison of the v2 keys
+//	judge.go         from the facts to the report
+//	differences.go   what would behave differently, by the version of etcd
+//	endpoints.go     the facts, from running members
+//	compare.go       the comparison of the v2 keys
 package migrate
 
 import "pando/config"

@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"pando/config"
+	"pando/store"
 	"pando/test/harness/fixtures"
+	"pando/test/harness/inprocess"
 	"pando/test/harness/must"
 )
 
@@ -45,5 +47,17 @@ func TestImageDoesNotOpenWhatEtcdKeptOnLocalhost(t *testing.T) {
 		startInImage(t, "", "--data-dir", dir, "--listen-client-urls", "http://0.0.0.0:2379")
 		must.Succeed(t, os.Mkdir(dir+"/member.before-pando", 0o700))
 		startInImage(t, "", "--data-dir", dir)
+	}
+}
+
+// Pando 1.0.0 left no file of its own, and its log has the format of etcd 2.3.
+func TestOnlyTheRecordTellsPandosLogFromEtcd2s(t *testing.T) {
+	for level, want := range map[int]bool{store.LevelEtcd: true, store.LevelV3: false} {
+		m := inprocess.Serving(t)
+		m.Publish(inprocess.First, level)
+		must.Succeed(t, m.Close())
+		if got := writtenByEtcd(m.Config); got != want {
+			t.Errorf("level %d: written by etcd: %t", level, got)
+		}
 	}
 }

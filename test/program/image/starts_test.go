@@ -87,7 +87,7 @@ func TestOrdinaryStartsBesideOtherVolumes(t *testing.T) {
 	own := volume(t, "/data", "chown 65532 .")
 	leaveData(t, bitnami+asBitnami+"localhost/etcd etcd", "of-etcd")
 	leaveData(t, etcd+"localhost/etcd etcd --data-dir store", "of-etcd")
-	leaveData(t, own+bitnami+"--user 65532 -e PANDO_DEFAULT_DATA_DIR=/data localhost/last pando", "of-pando")
+	leaveData(t, own+bitnami+"--user 65532 -e PANDO_DATA_DIR=/data localhost/last pando", "of-pando")
 
 	const unused = "the volume at /bitnami/etcd is not used"
 	for name, c := range map[string]struct{ options, args, value, log string }{
