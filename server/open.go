@@ -70,8 +70,9 @@ func (p *parts) awaitCatchUp(ctx context.Context) bool {
 	if !wait.For(ctx, m.Replayed()) {
 		return false
 	}
+	// As a leader, this member must not send its log to an etcd that is kept out.
 	p.migration.Resumed()
-	p.links.Update() // before this member can lead, and send its log to an etcd that is kept out
+	p.links.Update()
 	if !founding.HadLeader(m.View()) && !m.Record().Started() { // an earlier release has begun the directory
 		p.begin.Mark.SetBlank(true)
 	}
