@@ -38,7 +38,7 @@ func TestEtcdKeepsV3Closed(t *testing.T) {
 	m.Add(2)
 	m.Publish(2, store.LevelEtcd)
 	gate := gateOf(t, m)
-	inprocess.Refused(t, gate.OpenV3(t.Context()), outcome.NotCapable, "member m2 runs etcd 2.3")
+	inprocess.Refused(t, gate.OpenV3(t.Context()), outcome.NotCapable, "member m2 last ran etcd")
 	if gate.Serves() || m.View().V3 {
 		t.Error("the v3 API is offered")
 	}
