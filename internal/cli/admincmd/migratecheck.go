@@ -68,7 +68,7 @@ func MigrateCheck(f *flags.Set) session.Action {
 		if hasSettings && cfg != nil {
 			plain := zapcore.NewConsoleEncoder(zapcore.EncoderConfig{MessageKey: "message"})
 			facts.CheckCertificates(zap.New(zapcore.NewCore(plain, zapcore.AddSync(s.Err), zap.WarnLevel)))
-		} else {
+		} else if !hasSettings {
 			facts.Unchecked = append(facts.Unchecked, "the settings and certificates: run the check on each member, with etcd's variables and flags")
 		}
 		report := migrate.Judge(facts)

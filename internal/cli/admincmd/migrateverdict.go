@@ -85,7 +85,8 @@ func (m *move) judgeMember(member client.MigrationMember, c migrate.Condition) {
 	case isSilent(member):
 		m.AddMember(name, migrate.Condition{Silent: true})
 	case m.keepsOut(member):
-		m.Add(name, "runs an etcd that is kept out", "Start Pando in its place, or remove the member")
+		m.Add(name, "runs an etcd that is kept out",
+			"Stop every etcd that is kept out. Then start Pando in its place, or remove the member")
 	case errors.Is(c.Unreached, errNoLeader):
 		m.AddMember(name, migrate.Condition{Unhealthy: errNoLeader.Error()})
 	case c.Unreached != nil && !slices.ContainsFunc(m.Members, runsEtcd): // `migrate finish` stops no member

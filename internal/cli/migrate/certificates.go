@@ -16,6 +16,9 @@ import (
 
 const reissue = `Replace the file while etcd still runs: see "Old certificates" in reference/tls.md`
 
+// errOtherCA is no obstacle, because each member may trust only the CAs of the other members.
+var errOtherCA = errors.New("its CA is not among this member's trusted CAs")
+
 // CheckCertificates loads the certificates of f.Config as a start does, and logs the same warnings.
 // In a cluster, it also verifies the peer certificate as a member with the same settings would.
 func (f *Facts) CheckCertificates(log *zap.Logger) {
@@ -29,7 +32,10 @@ func (f *Facts) CheckCertificates(log *zap.Logger) {
 	if peers == nil || len(f.Members) < 2 {
 		return
 	}
-	if err := f.verifyPeer(peers); err != nil {
+	switch err := f.verifyPeer(peers); {
+	case errors.Is(err, errOtherCA):
+		f.Unchecked = append(f.Unchecked, "the peer certificate's chain: "+err.Error())
+	case err != nil:
 		f.Add(f.Self().Name, "has a peer certificate that Pando refuses: "+err.Error(), reissue)
 	}
 }
@@ -67,16 +73,26 @@ func (f *Facts) verifyPeer(peers *tlsconfig.Source) error {
 }
 
 func verify(peers *tlsconfig.Source, pair *tls.Certificate, host string, usage x509.ExtKeyUsage) error {
-	chain := x509.NewCertPool()
+	chain, weak := x509.NewCertPool(), signedWithSHA1(pair.Leaf)
 	for _, der := range pair.Certificate[1:] {
 		c, err := x509.ParseCertificate(der)
 		if err != nil {
 			return err
 		}
 		chain.AddCert(c)
+		weak = weak || signedWithSHA1(c)
 	}
 	_, err := pair.Leaf.Verify(x509.VerifyOptions{
 		Roots: peers.Client().RootCAs, Intermediates: chain, DNSName: host, KeyUsages: []x509.ExtKeyUsage{usage},
 	})
+	// Package x509 adds a reason to this text if it has found the CA, and has refused it.
+	lacksCA := err != nil && err.Error() == x509.UnknownAuthorityError{}.Error()
+	if lacksCA && !weak {
+		return errOtherCA
+	}
 	return err
+}
+
+func signedWithSHA1(c *x509.Certificate) bool {
+	return c.SignatureAlgorithm == x509.SHA1WithRSA || c.SignatureAlgorithm == x509.ECDSAWithSHA1
 }

@@ -131,3 +131,11 @@ func TestPandosVersionIsNotTakenForEtcds(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestStoppedMoveNeedsNoReachOfTheOtherMembers(t *testing.T) {
+	far := Member{Name: "far", Condition: Condition{Unreached: errors.New("no route")}}
+	r := Judge(Facts{Running: true, ClusterVersion: "3.6.0", Members: []Member{{Name: "m", Version: "3.6.4"}, far, far}})
+	if r.Move != Stopped || len(r.Obstacles) != 0 || len(r.Unchecked) != 2 {
+		t.Errorf("%+v", r)
+	}
+}

@@ -52,7 +52,7 @@ func (v *Verdict) AddMember(name string, c Condition) {
 			"and no move is complete without it. If it is gone for good, remove it")
 	case c.Unreached != nil:
 		v.Add(name, "could not be asked: "+c.Unreached.Error(),
-			"If it is starting, wait. Otherwise give --endpoints a URL for each member")
+			"If it is starting, wait. Otherwise give --endpoints a URL for each member, through a tunnel if need be")
 	case c.Unhealthy != "":
 		v.Add(name, "is not healthy: "+c.Unhealthy, "Wait until it has caught up. "+
 			"If it stays unhealthy, read its log, and see `etcdctl alarm list`")

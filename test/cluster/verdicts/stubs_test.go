@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 
 	"pando/client"
+	"pando/test/harness/certs"
 	"pando/test/harness/clitest"
 	"pando/test/harness/server"
 )
@@ -43,6 +45,18 @@ func TestCheckSaysWhatItCouldNotCheck(t *testing.T) {
 	clitest.Says(t, 0, strings.Fields(check), "can move live", "Not checked", "the data directory", "the settings")
 	elsewhere := " -- --listen-peer-urls https://localhost:2380 --peer-cert-file /none/cert --peer-key-file /none/key"
 	clitest.Says(t, 0, strings.Fields(check+elsewhere), "can move live", "the certificates: --peer-cert-file /none/cert")
+}
+
+func TestMemberThatTrustsOnlyTheCAsOfOthers(t *testing.T) {
+	check := "migrate check --timeout 30s --endpoints " + startStubs(t, moves["a usual certificate"]) +
+		" -- --name m0 --listen-peer-urls https://localhost:2380"
+	with := func(leaf certs.Odd) []string {
+		others := []string{"--peer-trusted-ca-file", certs.NewAuthority(t, "others").File}
+		return slices.Concat(strings.Fields(check), signed("", leaf)(t), others)
+	}
+	clitest.Says(t, 0, with(certs.Odd{Extensions: localhost}), "can move live", "the peer certificate's chain")
+	clitest.Says(t, 1, with(certs.Odd{Extensions: localhost, Digest: "sha1"}), "Pando refuses")
+	clitest.Says(t, 1, with(certs.Odd{}), "Pando refuses")
 }
 
 func (m move) stubPeerURL() string { return server.Scheme(m.peerTLS != nil) + "localhost:2380" }
