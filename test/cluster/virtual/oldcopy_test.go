@@ -11,25 +11,28 @@ import (
 )
 
 // runReverted grows a cluster from one member, and stops it. The first member then starts on an image
-// from its time alone, and accepts a write of the key "meanwhile". The cluster with --init is a day
-// old, and the other cluster is still on probation.
-func runReverted(t *testing.T, story func(c *cluster, first *member, others []*member)) {
-	for s, youth := range map[setup]steps{withInit: {foundAlone, restADay}, withRepair: {foundAlone}} {
-		t.Run(string(s), func(t *testing.T) {
-			run(t, s.options(), func(c *cluster) {
-				youth.play(c)
-				first := c.members[0]
-				image := first.image()
-				fillUp(c)
-				first.lengthenLog(20)
-				killAll(c)
-				first.revert(image)
-				first.start()
-				first.put("meanwhile", "accepted")
-				story(c, first, c.without(first))
-			})
-		})
+// from its time alone, and accepts a write of the key "meanwhile".
+func runReverted(t *testing.T, story revertStory) {
+	for _, s := range []setup{withInit, withRepair} {
+		t.Run(string(s), func(t *testing.T) { runRevertedAfter(t, s, steps{foundAlone, restADay}, story) })
 	}
+}
+
+type revertStory func(c *cluster, first *member, others []*member)
+
+func runRevertedAfter(t *testing.T, s setup, youth steps, story revertStory) {
+	run(t, s.options(), func(c *cluster) {
+		youth.play(c)
+		first := c.members[0]
+		image := first.image()
+		fillUp(c)
+		first.lengthenLog(20)
+		killAll(c)
+		first.revert(image)
+		first.start()
+		first.put("meanwhile", "accepted")
+		story(c, first, c.without(first))
+	})
 }
 
 func (m *member) lengthenLog(entries int) {
@@ -66,6 +69,19 @@ func TestOldCopyKeepsItsDataUntilItIsForced(t *testing.T) {
 		first.start("--force-new-cluster")
 		first.servesBeside(others...)
 		first.restart()
+		first.servesBeside(others...)
+	})
+}
+
+// With etcd's flags, a server in its first hour gives way even to a cluster that has no leader.
+func TestYoungOldCopyExitsForOnePeer(t *testing.T) {
+	runRevertedAfter(t, withRepair, steps{foundAlone}, func(c *cluster, first *member, others []*member) {
+		c.heal(others[0])
+		c.pass(10)
+		if err := first.kill(); !strings.Contains(fmt.Sprint(err), "is an old copy") {
+			c.t.Fatalf("%v has not exited as an old copy: %v", first, err)
+		}
+		first.start("--force-new-cluster")
 		first.servesBeside(others...)
 	})
 }

@@ -19,7 +19,7 @@ func (s *Start) RecordOldCopy() error {
 
 func (s *Start) oldCopyError() error {
 	return fmt.Errorf("%s is an old copy, from a time when this member was the only voter: its cluster has "+
-		"later writes and another leader. To rejoin, %s. Keep the directory, which has any writes that the copy "+
+		"continued without this data. To rejoin, %s. Keep the directory, which has any writes that the copy "+
 		"has accepted. To abandon that cluster instead, stop its members, and start this server once with "+
 		"--force-new-cluster (docs/reference/cluster.md#a-reverted-machine)", s.Config.DataDir, s.RejoinAdvice())
 }
@@ -27,7 +27,8 @@ func (s *Start) oldCopyError() error {
 // RejoinAdvice says how a stopped server gives up its own cluster, and returns to a cluster that lists it.
 func (s *Start) RejoinAdvice() string {
 	if s.Config.SelfManaged() {
-		return "move this server's directory aside, and start it with --join TOKEN in place of --init"
+		return "move this server's directory aside, and start it with --join TOKEN in place of --init, " +
+			"with a new token from another member"
 	}
 	return "move this server's directory aside, list all members in --initial-cluster, " +
 		"and add --initial-cluster-state existing and --repair"

@@ -120,7 +120,8 @@ func (m *Monitor) call(ctx context.Context, c *call) (a answers) {
 // has looked for this member's ID.
 func (m *Monitor) greet(ctx context.Context, c *call, urls []string) (replies []peer.Reply) {
 	timeout := m.client.Limit(greetTimeout)
-	if !c.self.Active && !c.leaderless {
+	delaysWrites := !m.cfg.SelfManaged() && votesAlone(m.member) // its start waits for its standbys
+	if !c.self.Active && !c.leaderless && !delaysWrites {
 		timeout *= 2
 	}
 	urls = slices.DeleteFunc(slices.Clone(urls), address.IsUnknown)

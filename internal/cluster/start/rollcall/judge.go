@@ -48,7 +48,8 @@ func (a answers) refusal(dir string) error {
 			"cluster, drop --join and give --data-dir", a.TokenAcceptedAt, dir)
 	case len(twins) == 0 && a.ahead() != "":
 		return fmt.Errorf("%s is an old copy: the member at %s has later writes, which this one would "+
-			"drop. If the other members have a leader, %s. Otherwise start the newer copy of this member. "+
+			"drop. Keep the directory, which has any writes that the copy has accepted. "+
+			"If the other members have a leader, %s. Otherwise start the newer copy of this member. "+
 			"Only if that copy is lost, and the others cannot elect a leader, start the other member with "+
 			"--force-new-cluster", dir, a.ahead(), a.Rejoin)
 	}

@@ -62,10 +62,11 @@ type Lookout struct {
 
 // claim is a call from a member of the earlier cluster.
 type claim struct {
-	from      peer.Member
-	refounded bool // that cluster has the ID of this server's cluster, but not its mark
-	outdates  bool // this server is an old copy of a member of that cluster
-	at        time.Time
+	from     peer.Member
+	sameID   bool // that cluster has the ID of this server's cluster
+	sameMark bool // it has the mark too, so this server has not begun on an empty directory
+	outdates bool // this server is an old copy of a member of that cluster
+	at       time.Time
 }
 
 // NewLookout returns the Lookout of a member whose log is open. calls are those that the member refuses.
@@ -116,11 +117,12 @@ func (l *Lookout) Run(ctx context.Context) error {
 		case <-l.listened:
 			listening = false
 		case c := <-claims:
-			if c.outdates {
+			givesWay := listening || (c.sameID && !l.established())
+			if c.outdates || (givesWay && c.sameMark) {
 				l.log.Warn("this server's cluster has continued without it", zap.Strings("caller", c.from.PeerURLs))
 				return l.start.RecordOldCopy()
 			}
-			if listening || (c.refounded && !l.established()) {
+			if givesWay {
 				return &repair.Refounded{Caller: c.from}
 			}
 			l.report(c)
@@ -205,15 +207,15 @@ func (l *Lookout) established() bool {
 // same cluster ID shows that. But a cluster with etcd has no mark, and a restored cluster has another
 // ID, so any other caller is asked for its members.
 func (l *Lookout) inquire(ctx context.Context, caller peer.Stranger) (c claim, counts bool) {
-	c = claim{from: caller.Member, refounded: caller.OtherFounding}
+	c = claim{from: caller.Member, sameID: caller.OtherFounding}
 	markIsNew := l.markAtStart == "" && l.mayBeOldCopy() // so another mark shows nothing
 	if caller.OtherFounding && !markIsNew {
 		return c, len(caller.PeerURLs) > 0 && l.servesAlone()
 	}
 	for _, r := range l.client.GreetAll(ctx, greetTimeout, caller.PeerURLs, peer.Greeting{}) {
 		if l.isListedIn(r) {
-			sameMark := r.Mark != "" && r.Mark == l.markAtStart
-			c.refounded = r.Cluster == l.member.Status().ClusterID && !sameMark
+			c.sameMark = r.Mark != "" && r.Mark == l.markAtStart
+			c.sameID = r.Cluster == l.member.Status().ClusterID
 			c.outdates = l.mayBeOldCopy() && l.isOutdatedBy(r)
 			return c, c.outdates || l.servesAlone() // the caller may have been added while it was asked
 		}

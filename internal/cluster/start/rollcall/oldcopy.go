@@ -9,7 +9,8 @@ import (
 // A machine may be reverted to an image from a time when its member was the only voter. That member
 // elects itself, and refuses the later members as strangers. But an operator may also go back to such
 // an image on purpose, and abandon those members. So the member exits only soon after its start, and
-// only for a cluster that has a leader and a longer log.
+// only for a cluster that has a leader and a longer log. A server that is not established yet gives way
+// to any member of its cluster.
 
 // oldCopyWindow is how long after the replay of its log a sole voter may exit as an old copy.
 const oldCopyWindow = time.Minute
