@@ -1,7 +1,6 @@
 package page
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,7 +32,7 @@ func (v *view) releases() []string {
 }
 
 // LastRelease names the release that was the last one when the figures were measured, or returns "".
-func (v *view) LastRelease() string { return cmp.Or(v.releases()...) }
+func (v *view) LastRelease() string { return strings.Join(v.releases(), " or ") }
 
 // Regressions names the rows that are worse than in the other Pandos that were measured.
 func (v *view) Regressions() string {
