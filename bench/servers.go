@@ -79,7 +79,9 @@ func addListening(inodes map[string]bool, ip net.IP, port uint64) {
 	if err != nil {
 		return
 	}
+	//lint:ignore SA1019 the table is read rarely, and netlink would need another module
 	v4, _ := fs.NetTCP()
+	//lint:ignore SA1019 the table is read rarely, and netlink would need another module
 	v6, _ := fs.NetTCP6()
 	for _, s := range slices.Concat(v4, v6) {
 		if s.St == listening && s.LocalPort == port && (s.LocalAddr.IsUnspecified() || s.LocalAddr.Equal(ip)) {

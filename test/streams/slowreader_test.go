@@ -68,6 +68,7 @@ func awaitQueuedFor(t *testing.T, client net.Addr) (queued uint64) {
 	proc, err := procfs.NewDefaultFS()
 	must.Succeed(t, err)
 	server.Until(t, "the server is ahead of its client", func() bool {
+		//lint:ignore SA1019 the table is read rarely, and netlink would need another module
 		sockets, err := proc.NetTCP()
 		must.Succeed(t, err)
 		for _, s := range sockets {
