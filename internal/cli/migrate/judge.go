@@ -84,7 +84,7 @@ func judgeMembers(f Facts, r *Report) {
 		}
 	}
 	outOfReach := len(silent) > len(f.Members)/2 || (len(silent) > 0 && f.Outside)
-	excused := outOfReach && r.Move == Stopped // no step relies on the others, and each gets its own check
+	excused := outOfReach && r.Move == Stopped // a stopped move needs no quorum, and each member gets its own check
 	for _, m := range f.Members {
 		if m.Unreached != nil && excused {
 			r.Unchecked = append(r.Unchecked, "the health of "+m.Name+": "+m.Unreached.Error())

@@ -31,7 +31,7 @@ func (v *view) releases() []string {
 	return slices.DeleteFunc(slices.Clone(v.subjects), func(s string) bool { return !strings.HasPrefix(s, record.Pando+" ") })
 }
 
-// LastRelease names the release that was the last one when the figures were measured, or returns "".
+// LastRelease names the releases with which the stored runs were compared, or returns "".
 func (v *view) LastRelease() string { return strings.Join(v.releases(), " or ") }
 
 // Regressions names the rows that are worse than in the other Pandos that were measured.

@@ -120,7 +120,8 @@ func (m *Monitor) call(ctx context.Context, c *call) (a answers) {
 // has looked for this member's ID.
 func (m *Monitor) greet(ctx context.Context, c *call, urls []string) (replies []peer.Reply) {
 	timeout := m.client.Limit(greetTimeout)
-	delaysWrites := !m.cfg.SelfManaged() && votesAlone(m.member) // its start waits for its standbys
+	// A sole voter with etcd's flags keeps the short timeout, because its first write can wait for this call.
+	delaysWrites := !m.cfg.SelfManaged() && votesAlone(m.member)
 	if !c.self.Active && !c.leaderless && !delaysWrites {
 		timeout *= 2
 	}
