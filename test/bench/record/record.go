@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -65,13 +66,26 @@ func (r Run) Version() string {
 	return version
 }
 
+// cleanCommit matches the version of a Pando that was built from a commit without changes.
+var cleanCommit = regexp.MustCompile(` [0-9a-f]{7} `)
+
+// repeats reports whether all programs of this run are known to have taken part in an earlier run.
+func (r Run) repeats(earlier Run) bool {
+	for _, s := range r.Subjects {
+		if !slices.Contains(earlier.Subjects, s) {
+			return false
+		}
+	}
+	return len(r.Subjects) > 0 && cleanCommit.MatchString(r.Subjects[0].Version)
+}
+
 // Subject is a program that was measured, by its own words.
 type Subject struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
 }
 
-// Record is all that one page shows. A measure that was taken twice is there once: as it was taken last.
+// Record is all that one page shows.
 type Record struct {
 	Runs    []Run    `json:"runs"`
 	Samples []Sample `json:"samples"`
@@ -127,22 +141,43 @@ func lines[T any](b *bytes.Buffer, all []T) error {
 	return nil
 }
 
-// Add adds the samples of a run's latest measure. Earlier samples of that measure are forgotten, and so are runs that nothing is
-// left of, and everything that cannot stand beside the run: what was taken on another machine, or quick beside full.
+// Add adds the samples of a run's latest measure. If the run repeats that measure with the same
+// programs, the samples become further rounds. Otherwise they replace the measure's earlier samples.
+// All figures are forgotten if the machine differs, or if only one of two runs is quick.
 func (r *Record) Add(run Run, samples []Sample) {
 	measure := run.Measures[len(run.Measures)-1]
 	if slices.ContainsFunc(r.Runs, func(o Run) bool { return o.Quick != run.Quick || !o.Machine.Same(run.Machine) }) {
 		*r = Record{}
 	}
 	r.Runs = slices.DeleteFunc(r.Runs, func(o Run) bool { return o.Date.Equal(run.Date) })
+	if !slices.ContainsFunc(r.Runs, func(o Run) bool { return slices.Contains(o.Measures, measure) && run.repeats(o) }) {
+		r.forget(measure)
+	}
+	run.Measures = slices.Clone(run.Measures)
+	r.Runs = append(r.Runs, run)
+	first := r.nextRound(measure)
+	for _, s := range samples {
+		s.Round += first
+		r.Samples = append(r.Samples, s)
+	}
+}
+
+// forget removes a measure's samples, and the runs that have no other measure.
+func (r *Record) forget(measure string) {
 	for i := range r.Runs {
 		r.Runs[i].Measures = slices.DeleteFunc(r.Runs[i].Measures, func(m string) bool { return m == measure })
 	}
 	r.Runs = slices.DeleteFunc(r.Runs, func(o Run) bool { return len(o.Measures) == 0 })
-	run.Measures = slices.Clone(run.Measures)
-	r.Runs = append(r.Runs, run)
 	r.Samples = slices.DeleteFunc(r.Samples, func(s Sample) bool { return s.Measure == measure })
-	r.Samples = append(r.Samples, samples...)
+}
+
+func (r *Record) nextRound(measure string) (round int) {
+	for _, s := range r.Samples {
+		if s.Measure == measure {
+			round = max(round, s.Round+1)
+		}
+	}
+	return round
 }
 
 // Latest is the run that was begun last; nil before the first.

@@ -96,6 +96,31 @@ func TestAdd(t *testing.T) {
 	}
 }
 
+func TestRepeatedMeasureKeepsAllRoundsOfOneBuild(t *testing.T) {
+	pando, etcd := Subject{Pando, "1.0.0 aaaaaaa (go1)"}, Subject{Etcd34, "3.4.23 (go1)"}
+	dirty, unnamed := Subject{Pando, "1.0.0 aaaaaaa-dirty (go1)"}, Subject{Pando, "1.0.0 (go1)"}
+	all, last := map[int]float64{0: 5, 1: 6, 2: 1}, map[int]float64{0: 1}
+	for name, c := range map[string]struct {
+		first, second []Subject
+		want          map[int]float64
+	}{
+		"the same programs":   {[]Subject{pando, etcd}, []Subject{pando, etcd}, all},
+		"without etcd":        {[]Subject{pando, etcd}, []Subject{pando}, all},
+		"another etcd":        {[]Subject{pando, etcd}, []Subject{pando, {Etcd34, "3.4.24 (go1)"}}, last},
+		"another commit":      {[]Subject{pando}, []Subject{{Pando, "1.0.0 bbbbbbb (go1)"}}, last},
+		"uncommitted changes": {[]Subject{dirty}, []Subject{dirty}, last},
+		"an unknown commit":   {[]Subject{unnamed}, []Subject{unnamed}, last},
+	} {
+		var r Record
+		get := []string{"get"}
+		r.Add(Run{Date: time.Unix(1, 0), Measures: get, Subjects: c.first}, []Sample{sample("get", Pando, 0, 5), sample("get", Pando, 1, 6)})
+		r.Add(Run{Date: time.Unix(2, 0), Measures: get, Subjects: c.second}, []Sample{sample("get", Pando, 0, 1)})
+		if got := r.Rounds(Pando, Figure{Measure: "get", Value: "us"}); !maps.Equal(got, c.want) {
+			t.Errorf("%s: the rounds are %v, want %v", name, got, c.want)
+		}
+	}
+}
+
 func TestMachine(t *testing.T) {
 	need.Test(t, need.Linux())
 	m, err := ThisMachine("/")
