@@ -59,6 +59,20 @@ func TestMemberThatTrustsOnlyTheCAsOfOthers(t *testing.T) {
 	clitest.Says(t, 1, with(certs.Odd{}), "Pando refuses")
 }
 
+func TestPeerCertificateForServersOnly(t *testing.T) {
+	m := move{etcd: "3.3", peerTLS: signed("", certs.Odd{Extensions: localhost + "\nextendedKeyUsage=serverAuth"})}
+	check := clitest.At(startStubs(t, m), "migrate check -- --name m0 --listen-peer-urls "+m.stubPeerURL())
+	check = append(check, m.peerTLS(t)...)
+	clitest.Says(t, 1, check, "Pando refuses", "key usage")
+	clitest.Says(t, 0, append(check, "--peer-client-cert-auth=false"), "can move live")
+}
+
+// The server does not refuse, because a stopped move from etcd 3.3 has no limits.
+func TestFinishNamesAMemberThatHasNotMoved(t *testing.T) {
+	endpoint := startStubs(t, moves["etcd in a stopped move"])
+	clitest.Says(t, 0, clitest.At(endpoint, "migrate finish"), "m2 runs an etcd that is kept out", "Do not continue")
+}
+
 func (m move) stubPeerURL() string { return server.Scheme(m.peerTLS != nil) + "localhost:2380" }
 
 // stub responds on a client port as one member of a cluster in that state does. Its ID is its number plus 1.
@@ -130,6 +144,9 @@ func (s *stub) routes() http.Handler {
 			_ = json.NewEncoder(w).Encode(body) // the command reports a broken response
 		})
 	}
+	mux.HandleFunc("DELETE /v2/migration", func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(s.migration())
+	})
 	return mux
 }
 

@@ -128,11 +128,11 @@ func (m *member) followAdviceForOldCopy(ended string) {
 	first, _, mentionsForce := strings.Cut(ended, "--force-new-cluster")
 	var flags []string
 	switch {
-	case strings.Contains(first, "directory aside, and start it with --join"):
-	case strings.Contains(first, "aside, list all members in --initial-cluster"):
+	case c.selfManaged && strings.Contains(first, "directory aside, and start it with --join"):
+	case !c.selfManaged && strings.Contains(first, "aside, list all members in --initial-cluster"):
 		flags = []string{"--repair"}
 	case mentionsForce:
-		c.t.Fatalf("%v advises a force first: %s", m, ended)
+		c.t.Fatalf("%v gives no fitting advice before it advises a force: %s", m, ended)
 	default:
 		c.members = c.without(m)
 		return
