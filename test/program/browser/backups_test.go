@@ -24,6 +24,7 @@ func TestBackupsOnTheOverview(t *testing.T) {
 
 func TestOpenKeyAfterARestore(t *testing.T) {
 	inEachAPI(t, func(t *testing.T, api string) {
+		onlyV2InCI(t, api)
 		address := server.FreeAddr(t)
 		s := server.Start(t, server.Options{Client: address})
 		server.Put(t, s.Endpoint, "/a", "good")

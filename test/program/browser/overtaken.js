@@ -1,7 +1,7 @@
 // Root changes v3's roles while the page's requests are on their way. No test can hit that moment inside
 // the server, so such a request gets a signed token from before a change, which causes the same refusal.
 const assert = require('node:assert/strict');
-const { ask3, get3, intercept, journey, leave } = require('./page.js');
+const { ask3, get3, hold, intercept, journey, leave } = require('./page.js');
 const { userOf } = require('./past.js');
 
 journey({}, async (page, url) => {
@@ -45,4 +45,15 @@ journey({}, async (page, url) => {
   await ask3(url, 'auth/role/add', { name: 'second' }, await newToken());
   await go('v3=/other');
   await dialog.getByText('The server does not know you any more').waitFor();
+
+  // The text of a new key outlasts the sign-in.
+  await signIn('root', 'r');
+  await click('Create it');
+  await dialog.getByLabel('Value').fill('typed');
+  const endToken = async () => ask3(url, 'auth/role/add', { name: 'third' }, await newToken());
+  await hold(page, '**/v3/kv/txn', () => click(/^Create$/), endToken);
+  await signIn('root', 'r');
+  await click(/^Create$/);
+  await dialog.waitFor({ state: 'detached' });
+  assert.equal((await get3(url, '/other', await newToken())).text, 'typed');
 });

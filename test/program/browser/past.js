@@ -24,10 +24,11 @@ function userOf(page, url) {
   }
   /** @param {string} user @param {string} password */
   async function signIn(user, password) {
-    await dialog.getByLabel('Name', { exact: true }).fill(user);
-    await dialog.getByLabel('Password').fill(password);
+    const form = page.getByRole('dialog', { name: 'Sign in' }); // it may cover another dialog
+    await form.getByLabel('Name', { exact: true }).fill(user);
+    await form.getByLabel('Password').fill(password);
     await page.keyboard.press('Enter');
-    await dialog.waitFor({ state: 'detached' });
+    await form.waitFor({ state: 'detached' });
   }
   // hasTop waits until the first level of the tree has exactly these paths.
   /** @param {string[]} paths */

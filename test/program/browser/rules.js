@@ -1,7 +1,7 @@
-// One quick case for each of the page's three rules (see ui/ui.go). Each holds a response back.
+// Quick cases for the page's three rules (see ui/ui.go). Each holds a response back.
 const assert = require('node:assert/strict');
 const { adminOfV2, asRoot } = require('./admin.js');
-const { holdResponse, journey } = require('./page.js');
+const { holdResponse, intercept, journey } = require('./page.js');
 const { userOf } = require('./past.js');
 
 /** @typedef {ReturnType<typeof userOf>} User */
@@ -39,6 +39,18 @@ async function closedSendsNothing(user) {
   await asRoot(url, 'GET', 'keys/app/x?quorum=true');
 }
 
+// Escape stops a copy at once. The browser's event "close" may come too late, so here it never comes.
+/** @param {User} user */
+async function escapeStopsCopy({ page, go, click, sees, listed }) {
+  await page.evaluate(() => document.addEventListener('close', (event) => event.stopPropagation(), true));
+  await go('/app');
+  await listed('a value of /app/a').waitFor();
+  await click('Copy');
+  await click('Show what would change');
+  await holdResponse(page, /app-copy\/\w\?/, () => click('Write 2 keys'), () => page.keyboard.press('Escape'));
+  await sees('Cancelled. 1 key was written.');
+}
+
 // Root leaves a draft and a removal behind. The response to the removal comes after Ann's sign-in.
 /** @param {User} user */
 async function signInBeginsVisit(user) {
@@ -65,9 +77,18 @@ async function signInBeginsVisit(user) {
   await page.locator('textarea:focus').waitFor();
 }
 
+// A read that root has begun ends with Ann's sign-in.
+/** @param {User} user */
+async function signInAbortsReads({ page, go, click, signIn }) {
+  const read = await intercept(page, /keys\/apple\?encoding/, () => go('/apple'));
+  await go('/app/x');
+  await click('root');
+  await Promise.all([page.waitForEvent('requestfailed', (request) => request === read.request()), signIn('ann', 'p')]);
+}
+
 journey({}, async (page, url) => {
   const user = userOf(page, url);
   await user.signIn('root', 'r');
   await user.sees(/^live$/);
-  for (const rule of [viewStaysCurrent, closedSendsNothing, signInBeginsVisit]) await rule(user);
+  for (const rule of [viewStaysCurrent, closedSendsNothing, escapeStopsCopy, signInBeginsVisit, signInAbortsReads]) await rule(user);
 });

@@ -14,20 +14,34 @@ func TestRules(t *testing.T) {
 	walk(t, "rules.js", startWithShare(t).Endpoint)
 }
 
-// inEachAPI runs a test of a release for v2 and for v3.
+func TestViewsBecomeCurrentAgain(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t)
+	walk(t, "current.js", s.Endpoint)
+}
+
+// inEachAPI runs a test for v2 and for v3.
 func inEachAPI(t *testing.T, test func(t *testing.T, api string)) {
-	need.Full(t)
 	t.Parallel()
 	for _, api := range []string{"v2", "v3"} {
 		t.Run(api, func(t *testing.T) { test(t, api) })
 	}
 }
 
+// onlyV2InCI leaves v3 to a release's tests. It is for code of the page that both APIs share.
+func onlyV2InCI(t *testing.T, api string) {
+	if api == "v3" {
+		need.Full(t)
+	}
+}
+
 func TestLateResponses(t *testing.T) {
+	need.Full(t)
 	inEachAPI(t, func(t *testing.T, api string) { walk(t, "late.js", startWithShare(t).Endpoint, api) })
 }
 
 func TestWordsOfAccess(t *testing.T) {
+	need.Full(t)
 	inEachAPI(t, func(t *testing.T, api string) { walk(t, "words.js", startWithShare(t).Endpoint, api) })
 }
 
@@ -39,6 +53,7 @@ func TestImportsAgree(t *testing.T) {
 }
 
 func TestBusyAndQuietKeys(t *testing.T) {
+	need.Full(t)
 	inEachAPI(t, func(t *testing.T, api string) {
 		s, _ := start(t)
 		walk(t, "busy.js", s.Endpoint, api)
@@ -47,6 +62,7 @@ func TestBusyAndQuietKeys(t *testing.T) {
 
 func TestKeyOpensBeforeSlowTree(t *testing.T) {
 	inEachAPI(t, func(t *testing.T, api string) {
+		onlyV2InCI(t, api)
 		s, _ := start(t)
 		walk(t, "slowtree.js", s.Endpoint, api)
 	})
