@@ -49,3 +49,18 @@ func TestRootsCertificateGetsNotesAboutV2(t *testing.T) {
 		return strings.Contains(string(said), "the v2 API has keys at /k")
 	})
 }
+
+// The command's first check for v3 keys has no login, so the share refuses it.
+func TestCheckForV3KeysLeavesNoRefusalInTheHistory(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--bcrypt-cost=4"}})
+	clitest.Run(t, s, "share /app", "set --v3 /own/k 1", "user add root:pw", "auth enable")
+	server.Until(t, "the note", func() bool {
+		_, said, _ := clitest.Try(t, s.Endpoint, "-u root:pw export /")
+		return strings.Contains(said, "the v3 API has keys at /")
+	})
+	history, _, err := clitest.Try(t, s.Endpoint, "-u root:pw history")
+	if err != nil || strings.Contains(history, "refused") {
+		t.Errorf("%v\n%s", err, history)
+	}
+}

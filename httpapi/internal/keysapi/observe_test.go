@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"pando/httpapi"
+	"pando/internal/logs/logmark"
 	"pando/slowlog"
 	"pando/store"
 	"pando/test/harness/apitest"
@@ -99,4 +100,17 @@ func TestManyTimeouts(t *testing.T) {
 		})
 	}
 	clients.Wait()
+}
+
+// The timeline already lists such a request as failed.
+func TestTimeoutIsNotListedAsSlow(t *testing.T) {
+	core, logs := observer.New(zapcore.WarnLevel)
+	m := apitest.NewMember(t, store.Options{})
+	g := &apitest.Rig{Member: m, Handler: httpapi.New(expiring{m}, httpapi.Options{Slow: time.Nanosecond, Logger: zap.New(core)})}
+	g.Request("GET", "/v2/keys/missing", "")
+	g.Request("PUT", "/v2/keys/a", "value=1")
+	omitted := logs.FilterMessage("slow request").FilterField(logmark.Omit).All()
+	if len(omitted) != 1 || omitted[0].ContextMap()["method"] != "PUT" {
+		t.Errorf("the timeline omits %v, want only the PUT", omitted)
+	}
 }

@@ -1,0 +1,38 @@
+package migrate
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"pando/client"
+	"pando/internal/endpoint/identity"
+	"pando/test/harness/must"
+)
+
+// serveEtcd2 starts a stub of a member of etcd 2.3. All routes have the same response.
+func serveEtcd2(t *testing.T, cluster, id, members string) (url string) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(identity.ClusterHeader, cluster)
+		fmt.Fprintf(w, `{"etcdserver":"2.3.8","etcdcluster":"2.3.0","health":"true","id":%q,"members":[%s]}`, id, members)
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+// Outside the members' network, their advertised URLs lead elsewhere.
+func TestCheckFromOutsideNeedsAnEndpointForEachMember(t *testing.T) {
+	members := fmt.Sprintf(`{"id":"1","clientURLs":[%[1]q]},{"id":"2","clientURLs":[%[1]q]},{"id":"3","clientURLs":[%[1]q]}`,
+		serveEtcd2(t, "other", "9", ""))
+	cfg := client.Config{Timeout: time.Minute}
+	for i, want := range []Way{Unknown, Unknown, Live} {
+		cfg.Endpoints = append(cfg.Endpoints, serveEtcd2(t, "own", fmt.Sprint(i+1), members))
+		facts, err := Ask(t.Context(), cfg)
+		must.Succeed(t, err)
+		if got := Judge(facts).Move; got != want {
+			t.Errorf("with %d endpoints, the move is %q, want %q", i+1, got, want)
+		}
+	}
+}
