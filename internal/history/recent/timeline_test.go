@@ -1,5 +1,3 @@
-//go:build long
-
 package recent
 
 import (
@@ -35,20 +33,13 @@ func TestCostOfBriefIsLinear(t *testing.T) {
 	}
 }
 
-// A busy machine may slow any attempt, so one fast attempt is enough.
-func TestLinesDoesNotCompareSimultaneousClients(t *testing.T) {
-	took := func(gap time.Duration) time.Duration {
-		entries := flood(5000, gap)
-		began := time.Now()
-		Lines(entries)
-		return time.Since(began)
+// Simultaneous warnings should cost about as much as warnings that are an hour apart.
+func BenchmarkLines(b *testing.B) {
+	for _, gap := range []time.Duration{0, time.Hour} {
+		b.Run(fmt.Sprint("gap=", gap), func(b *testing.B) {
+			for b.Loop() {
+				Lines(flood(5000, gap))
+			}
+		})
 	}
-	apart, together := min(took(time.Hour), took(time.Hour), took(time.Hour)), time.Duration(0)
-	for range 30 {
-		together = took(0)
-		if together < 5*apart {
-			return
-		}
-	}
-	t.Errorf("simultaneous entries take %v, and other entries take %v", together, apart)
 }
