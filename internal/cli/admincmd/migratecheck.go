@@ -85,8 +85,16 @@ func MigrateCheck(f *flags.Set) session.Action {
 	}
 }
 
+// isEtcdSetting reports whether a variable shows that the environment is that of a member's service.
+// An operator's shell may have the data directory, and the variables that scripts set for their own use.
 func isEtcdSetting(variable string) bool {
-	return strings.HasPrefix(variable, "ETCD_") && !strings.HasPrefix(variable, "ETCD_DATA_DIR=")
+	name, value, _ := strings.Cut(variable, "=")
+	name, ofEtcd := strings.CutPrefix(name, "ETCD_")
+	if !ofEtcd || value == "" {
+		return false
+	}
+	flagName := strings.ToLower(strings.ReplaceAll(name, "_", "-"))
+	return config.IsFlag(flagName) && !slices.Contains([]string{"data-dir", "version", "init", "join"}, flagName)
 }
 
 func isReadable(dir string) bool {

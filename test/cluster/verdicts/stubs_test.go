@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	"pando/client"
 	"pando/test/harness/certs"
 	"pando/test/harness/clitest"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -45,6 +47,20 @@ func TestCheckSaysWhatItCouldNotCheck(t *testing.T) {
 	clitest.Says(t, 0, strings.Fields(check), "can move live", "Not checked", "the data directory", "the settings")
 	elsewhere := " -- --listen-peer-urls https://localhost:2380 --peer-cert-file /none/cert --peer-key-file /none/key"
 	clitest.Says(t, 0, strings.Fields(check+elsewhere), "can move live", "the certificates: --peer-cert-file /none/cert")
+}
+
+func TestOnlyAMembersVariablesCountAsItsSettings(t *testing.T) {
+	check := clitest.At(startStubs(t, move{etcd: "3.4"}), "migrate check")
+	for variable, want := range map[string]bool{
+		"ETCD_NAME=m0": true, "ETCD_NAME=": false, "ETCD_VER=v3.4.0": false, "ETCD_VERSION=3.4.0": false,
+	} {
+		cmd := exec.Command(server.Build(t), check...)
+		cmd.Env = []string{variable}
+		out := must.Output(t, cmd)
+		if checked := !strings.Contains(out, "the settings and certificates"); checked != want {
+			t.Errorf("with %s, the settings count as checked: %t\n%s", variable, checked, out)
+		}
+	}
 }
 
 func TestMemberThatTrustsOnlyTheCAsOfOthers(t *testing.T) {
