@@ -144,7 +144,7 @@ func (a Abilities) WhyNoV3() (why string, starting bool) {
 		case !m.Started():
 			why, starting = fmt.Sprintf("member %x has never been started", m.ID), true
 		default:
-			return "member " + m.Name + " last ran etcd, or a pando that knows no v3 API: upgrade it first", false
+			return "member " + m.Name + " last ran etcd, or a pando that knows no v3 API: upgrade it first, or remove it if it is gone", false
 		}
 	}
 	return why, starting
