@@ -63,4 +63,9 @@ func TestCheckForV3KeysLeavesNoRefusalInTheHistory(t *testing.T) {
 	if err != nil || strings.Contains(history, "refused") {
 		t.Errorf("%v\n%s", err, history)
 	}
+	server.Until(t, "a real refusal in the history", func() bool {
+		_, _, refusal := clitest.Try(t, s.Endpoint, "set --v3 /app/k 1")
+		history, _, _ = clitest.Try(t, s.Endpoint, "-u root:pw history")
+		return refusal != nil && strings.Contains(history, "refused")
+	})
 }

@@ -42,7 +42,7 @@ async function closedSendsNothing(user) {
 // Escape stops a copy at once. The browser's event "close" may come too late, so here it never comes.
 /** @param {User} user */
 async function escapeStopsCopy({ page, go, click, sees, listed }) {
-  await page.evaluate(() => document.addEventListener('close', (event) => event.stopPropagation(), true));
+  await page.evaluate(() => document.addEventListener('close', (event) => event.stopPropagation(), { capture: true, once: true }));
   await go('/app');
   await listed('a value of /app/a').waitFor();
   await click('Copy');

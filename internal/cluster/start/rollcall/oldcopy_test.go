@@ -25,6 +25,7 @@ func TestOldCopyNeedsEverySign(t *testing.T) {
 		"the log was empty":                func() { l.start.Empty = true },
 		"the directory is blank":           func() { l.start.Mark.SetBlank(true) },
 		"the start was forced":             func() { l.start.Config.ForceNewCluster = true },
+		"an earlier start was forced":      func() { inprocess.Must(t, l.start.Journal.KeepFounding(self.Mark)) },
 		"the start was long ago":           func() { l.replayed = time.Now().Add(-oldCopyWindow) },
 		"there is another voter":           func() { l.member = voting{voters: []uint64{1, 2}} },
 		"the caller is of another cluster": func() { r.Cluster++ },
