@@ -85,8 +85,9 @@ func MigrateCheck(f *flags.Set) session.Action {
 	}
 }
 
-// isEtcdSetting reports whether a variable shows that the environment is that of a member's service.
-// An operator's shell may have the data directory, and the variables that scripts set for their own use.
+// isEtcdSetting reports whether a variable shows that the check was given a member's settings. The data
+// directory does not count, because operators also give it alone. ETCD_VERSION, ETCD_INIT and ETCD_JOIN
+// do not count, because the server ignores them.
 func isEtcdSetting(variable string) bool {
 	name, value, _ := strings.Cut(variable, "=")
 	name, ofEtcd := strings.CutPrefix(name, "ETCD_")

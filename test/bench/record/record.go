@@ -70,6 +70,7 @@ func (r Run) Version() string {
 var cleanCommit = regexp.MustCompile(` [0-9a-f]{7} `)
 
 // repeats reports whether all programs of this run are known to have taken part in an earlier run.
+// Pando's version has to name a clean commit, because other versions do not tell two builds apart.
 func (r Run) repeats(earlier Run) bool {
 	for _, s := range r.Subjects {
 		if !slices.Contains(earlier.Subjects, s) {

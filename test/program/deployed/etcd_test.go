@@ -60,7 +60,7 @@ func TestClusterMovesFromEtcd(t *testing.T) {
 	_, machines, c := startEtcds(t)
 	for _, m := range machines {
 		install(t, m)
-		m.Await(manual.Block(t, "migrate-check"), "This cluster can move live")
+		m.Await("bash <<'END'\n"+manual.Block(t, "migrate-check")+"\nEND", "This cluster can move live")
 	}
 	for i, m := range machines {
 		replaceEtcd(t, m)
