@@ -34,6 +34,8 @@ var mixes = []mix{
 	{"emptied disks", narrow(emptyDisk)},
 	{"rollbacks", newRollbackSimulation},
 	{"rollbacks", newRollbackSimulation},
+	{"rare states", newRareStateSimulation},
+	{"rare states", newRareStateSimulation},
 }
 
 func narrow(faults ...fault) func(*rand.Rand, simPlan) *simulation {
