@@ -21,7 +21,12 @@ func TestOldCopyNeedsEverySign(t *testing.T) {
 	var l *Lookout
 	var r peer.Reply
 	isOldCopy := func() bool { return l.mayBeOldCopy() && l.isOutdatedBy(r) }
+	resumeFounding := func() {
+		inprocess.Must(t, l.start.Mark.Reset(true))
+		l.start.Mark.SetBlank(false)
+	}
 	for name, change := range map[string]func(){
+		"the start continues a founding":   resumeFounding,
 		"the log was empty":                func() { l.start.Empty = true },
 		"the directory is blank":           func() { l.start.Mark.SetBlank(true) },
 		"the start was forced":             func() { l.start.Config.ForceNewCluster = true },
