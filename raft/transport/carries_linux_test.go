@@ -53,8 +53,8 @@ func TestADeadStreamCarriesNothing(t *testing.T) {
 	raw, err := there.SyscallConn()
 	must.Succeed(t, err)
 	must.Succeed(t, raw.Control(func(fd uintptr) {
-		dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
-		must.Succeed(t, unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll))
+		// The kernel drops every packet with a lower TTL. A socket filter would need root on some kernels.
+		must.Succeed(t, unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, 255))
 	}))
 	must.Return(t)(here.Write(make([]byte, idleBytes)))
 	if n.Carries(2) {
