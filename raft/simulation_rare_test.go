@@ -6,8 +6,9 @@ import (
 )
 
 // Some rules need so many events in a row that a thousand seeds of random faults may never reach
-// them. Each script in this file leads three members into such a state. The clients, the network and
-// the disks stay random, and the liveness check finds the script's faults still in place.
+// them. Each script in this file leads three members into a state in which one such rule fires. The
+// clients, the network and the disks stay random. The liveness check begins with the script's
+// last faults still in place.
 
 var rareStates = []func(s *simulation, leader, a, b *simMember){
 	deafLeader, joinerAheadOfLeader, olderMajority, entriesBeforeSnapshot,
@@ -24,7 +25,8 @@ func newRareStateSimulation(rng *rand.Rand, p simPlan) *simulation {
 	return s
 }
 
-// stepWithLeader plans a step that needs a leader and its two followers.
+// stepWithLeader runs a step after d, or later if no member leads then. The step gets the leader and
+// the two other founding members.
 func (s *simulation) stepWithLeader(d time.Duration, step func(s *simulation, leader, a, b *simMember)) {
 	s.nextStep(d, func() {
 		leader := s.leader()
@@ -36,7 +38,8 @@ func (s *simulation) stepWithLeader(d time.Duration, step func(s *simulation, le
 	})
 }
 
-// deafLeader can send but not receive, beside an etcd 2.3. It needs the rule "paused heartbeat".
+// deafLeader reaches the rule "paused heartbeat". An etcd 2.3 in the cluster turns CheckQuorum off,
+// so the leader stays in office when its incoming links are cut.
 func deafLeader(s *simulation, _, etcd, _ *simMember) {
 	s.toggle(etcd, etcd23)
 	s.stepWithLeader(4*time.Second, func(s *simulation, leader, a, b *simMember) {
@@ -46,8 +49,8 @@ func deafLeader(s *simulation, _, etcd, _ *simMember) {
 	})
 }
 
-// joinerAheadOfLeader learns a higher term from a candidate that is cut off, and meets the leader
-// only after that candidate has crashed. It needs the rule "higher term".
+// joinerAheadOfLeader reaches the rule "higher term". A new member learns a higher term from a
+// candidate that is cut off, and meets the leader only after that candidate has crashed.
 func joinerAheadOfLeader(s *simulation, leader, _, _ *simMember) {
 	joiner := s.newMember(nil)
 	s.change(leader, AddVoter, joiner.id, func(error) {}) // pre-vote is off until the joiner has caught up
@@ -62,8 +65,8 @@ func joinerAheadOfLeader(s *simulation, leader, _, _ *simMember) {
 	})
 }
 
-// olderMajority leaves the leader with a transaction that neither follower can take. It needs the
-// rule "older quorum".
+// olderMajority reaches the rule "older quorum". Both followers are downgraded just as the leader
+// appends a transaction, so neither follower can take that entry.
 func olderMajority(s *simulation, leader, a, b *simMember) {
 	a.exchange(olderRelease)
 	b.exchange(olderRelease)
@@ -72,8 +75,8 @@ func olderMajority(s *simulation, leader, a, b *simMember) {
 	s.undo(s.while(), b.startAgain)
 }
 
-// entriesBeforeSnapshot leaves a few entries only in the log files of a quarantined member. It needs
-// the rule "recall".
+// entriesBeforeSnapshot reaches the rule "recall". A follower lacks a few entries. The only other
+// running member is quarantined, and has those entries only in its log files after a restart.
 func entriesBeforeSnapshot(s *simulation, leader, ahead, behind *simMember) {
 	behind.stop()
 	s.nextStep(200*time.Millisecond+s.while()/8, func() {
