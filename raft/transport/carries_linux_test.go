@@ -7,8 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"pando/socket"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -50,12 +48,7 @@ func TestCarriesEntriesOnAStreamOfRafthttp(t *testing.T) {
 func TestADeadStreamCarriesNothing(t *testing.T) {
 	n := startNodes(t, 1)[0]
 	here, there := serveAppends(t, n, 2)
-	raw, err := there.SyscallConn()
-	must.Succeed(t, err)
-	must.Succeed(t, raw.Control(func(fd uintptr) {
-		// The kernel drops every packet with a lower TTL. A socket filter would need root on some kernels.
-		must.Succeed(t, unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, 255))
-	}))
+	dropAll(t, there)
 	must.Return(t)(here.Write(make([]byte, idleBytes)))
 	if n.Carries(2) {
 		t.Error("rafthttp's heartbeats count as entries")

@@ -1,13 +1,14 @@
 package transport
 
 import (
+	"syscall"
 	"testing"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sys/unix"
 
-	"pando/socket"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/timing"
 )
@@ -15,7 +16,7 @@ import (
 // TestUnansweredStream: a connection on which nothing comes back ends soon, and is reported, while others may do well.
 func TestUnansweredStream(t *testing.T) {
 	t.Parallel()
-	need.Test(t, need.Root()) // to drop what arrives
+	need.Test(t, need.Linux())
 	nodes := startNodes(t, 2)
 	a, b := nodes[0], nodes[1]
 	b.SetKind(1, Pando)
@@ -39,18 +40,13 @@ func TestUnansweredStream(t *testing.T) {
 	await(t, "a warning", func() bool { return a.logs.FilterMessageSnippet("2 did not acknowledge").Len() == 1 })
 }
 
-// dropAll has the system drop whatever comes for a connection, unread and unanswered.
-func dropAll(t *testing.T, c *socket.Conn) {
+// dropAll makes the kernel drop every packet that arrives for a connection. It demands a higher TTL
+// than the packets have, because a socket filter would need root on some kernels.
+func dropAll(t *testing.T, c syscall.Conn) {
 	t.Helper()
 	raw, err := c.SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
-	nothing := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}
-	var failed error
-	if err := raw.Control(func(fd uintptr) {
-		failed = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &nothing})
-	}); err != nil || failed != nil {
-		t.Fatal(err, failed)
-	}
+	must.Succeed(t, err)
+	must.Succeed(t, raw.Control(func(fd uintptr) {
+		must.Succeed(t, unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, 255))
+	}))
 }
