@@ -3,14 +3,17 @@
 package etcd3
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"pando/internal/compat"
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
@@ -31,10 +34,7 @@ func TestComparisonUnderLoad(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Binary: cluster.At(t, find(t))})
 			pando := c.Members()[0]
-			server.Until(t, "the cluster's version", func() bool {
-				text := server.Get(t, pando.Endpoint+"/version")
-				return !strings.Contains(text, "not_decided") && !strings.Contains(text, `"3.0.0"`)
-			})
+			awaitClusterVersion(t, pando)
 			pando.MustPut("/binary", "\xff\xfe<")
 			for _, m := range c.Members() {
 				defer churn(t, m)()
@@ -50,6 +50,15 @@ func TestComparisonUnderLoad(t *testing.T) {
 			}
 		})
 	}
+}
+
+// awaitClusterVersion waits until a new cluster has its members' version. etcd first sets the oldest
+// version that it supports, and raises the version a few seconds later.
+func awaitClusterVersion(t *testing.T, m *cluster.Member) {
+	t.Helper()
+	var version struct{ Etcdserver string }
+	must.Succeed(t, json.Unmarshal([]byte(server.Get(t, m.Endpoint+"/version")), &version))
+	server.AwaitAnswer(t, m.Endpoint+"/version", http.StatusOK, `"etcdcluster":"`+compat.Minor(version.Etcdserver))
 }
 
 // churn sends every kind of write to a member. Many of the writes fail, which does not matter.
