@@ -91,7 +91,11 @@ func TestWebSocket(t *testing.T) {
 		expectClose(websocket.StatusNormalClosure)
 	dialSocket(t, s.Endpoint+"/v3/lease/keepalive", nil).send(`{"ID":5}`).expect(`"TTL":"60"`).send(`{"ID":5}`).expect(`"TTL":"60"`)
 	dialSocket(t, s.Endpoint+"/v3/kv/put", nil).send(`{"key":"foo"}`).expect(`"code":3`)
-	dialSocket(t, s.Endpoint+"/v3/watch", nil).send(strings.Repeat(" ", 4<<20)).expect("request is too large").
+
+	// The server closes the connection a second after a refusal. A message that is only one byte too
+	// long has been sent whole by then, however slow the client is.
+	const limit = (2 << 20) / 3 * 4
+	dialSocket(t, s.Endpoint+"/v3/watch", nil).send(strings.Repeat(" ", limit+1)).expect("request is too large").
 		expectClose(websocket.StatusMessageTooBig)
 }
 
