@@ -30,6 +30,7 @@ var Releases = []struct{ Version, Commit string }{
 	{"1.7.0", "4094cf3b23e3dcee58ce87856a8284f33b558793"},
 	{"1.8.0", "4d2a33f4b0d8e9083f227e14600f39656059fc62"},
 	{"1.9.0", "8fb55a04f55b71f0d4c6e9b4fbdaaf000ab2b347"},
+	{"1.10.0", "c5aa314e609ec22790bd0f58fcc6662dc89e49c0"},
 }
 
 func lastVersion() string { return Releases[len(Releases)-1].Version }
