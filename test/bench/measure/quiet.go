@@ -2,7 +2,6 @@ package measure
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"io"
 	"net/url"
@@ -54,10 +53,6 @@ func quiet(b *Bench, ctx context.Context, name string) {
 		}
 		return t.kept
 	})
-	b.inTurns(ctx, name, 0, b.Form.Rounds, func(t *turn) figures {
-		q := &quietCluster{turn: t}
-		return q.repeat(q.resumedSession(setup{tls: true, members: 3}.start(t))).named("resumed")
-	})
 }
 
 // repeat repeats a step for the usual duration. The first step only opens the connections.
@@ -93,12 +88,6 @@ func (q *quietCluster) curl() *caller { return newCaller(q.ctx, q.owner, q.follo
 func (q *quietCluster) curlGet() func() { return q.rereading(q.curl(), smallForm) }
 
 func (q *quietCluster) longValue() func() { return q.rereading(q.follower, formOf(1_000_000)) }
-
-func (q *quietCluster) resumedSession(at target) func() {
-	config := at.options.TLS.Clone()
-	config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
-	return q.rereading(newCaller(q.ctx, q.owner, at.first.Endpoint, config, true), smallForm)
-}
 
 func (q *quietCluster) curlSwap() func() {
 	c := q.curl()

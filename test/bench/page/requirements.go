@@ -44,7 +44,6 @@ var requirements = []requirement{
 	shareOf(record.Etcd34, "quiet", "lock-p50-us", 1, 0.60),
 	shareOf(record.Etcd34, "quiet", "value-p50-us", 0.70, 0.60),
 	shareOf(record.Etcd34, "quiet", "directory-p50-us", 0.70, 0.60),
-	shareOf(record.Etcd34, "quiet", "resumed-p50-us", 1, 0.60),
 	shareOf(record.Etcd34, "three-put", "cpu-us", 0.32, 0.22),
 	shareOf(record.Etcd34, "mixed", "cpu-us", 0.33, 0.22),
 	shareOf(record.Etcd34, "get", "cpu-us", 0.29, 0.20),

@@ -73,7 +73,6 @@ var sections = map[string][]row{
 		{"v2 lock that passes to a waiter", "quiet", "lock-p50-us"},
 		{"v2 GET of 1 MB", "quiet", "value-p50-us"},
 		{"v2 listing of 1,000 certificates of 4 KB", "quiet", "directory-p50-us"},
-		{"v2 GET in a resumed session, mutual TLS", "quiet", "resumed-p50-us"},
 	},
 	"stale": {
 		{"plain reads at a follower that miss a write 1 ms after its response", "quiet", "stale-percent"},
