@@ -32,7 +32,7 @@ type ward struct {
 	onlyV3  bool // of the current ailment
 }
 
-// caller is a row of the table in docs/reference/clients.md.
+// caller is a row of the table in docs/clients.md.
 type caller struct {
 	name  string
 	tries int  // more than one if it chooses a member by chance
