@@ -20,7 +20,7 @@ func (l *loop) propose() {
 	case !l.leading:
 		l.forwarding.forwardToEtcd()
 	case l.patientWithDisk() || l.leadership.outOfTouch || l.compat.switching || l.handover.keepsSilent():
-	case !l.n.queue.empty() && !l.congested() && !l.gathers():
+	case !l.n.queue.empty() && !l.congested():
 		l.stepBatch(l.forwarding.dropStale(l.n.queue.take()))
 	}
 }
@@ -81,22 +81,9 @@ func (l *loop) proposeAgain(term uint64) {
 	}
 }
 
-// gathers reports whether the queued proposals wait for more.
-func (l *loop) gathers() bool {
-	unapplied := int(max(l.appended, l.applied) - l.applied)
-	queued, bytes := l.n.queue.size()
-	waits := l.groupCommit.waits(queued, bytes, unapplied, l.cfg.env.now())
-	if waits {
-		l.fired("group commit")
-	}
-	return waits
-}
-
 // takesProposals reports whether it is worth running the loop for the queued proposals. Otherwise
-// the disk or the timer will run it. Any goroutine may call it.
-func (l *loop) takesProposals() bool {
-	return !l.runner.awaitsDisk.Load() && !l.groupCommit.lacks(l.n.queue.size())
-}
+// the disk will run the loop when its write is done. Any goroutine may call it.
+func (l *loop) takesProposals() bool { return !l.runner.awaitsDisk.Load() }
 
 // congested reports whether more entries would take more memory than the log may have, now or at the
 // next start. A leader then lets proposals wait. A follower drops appends, which its leader repeats.
