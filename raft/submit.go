@@ -9,18 +9,36 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// propose steps the queued proposals if this member leads, and forwards them if another one does.
-// They wait while there is no leader, and while this leader hears no quorum: they could still be
-// carried out after their callers were told of an error.
+// propose passes the queued proposals to this member's log, or to the leader.
 func (l *loop) propose() {
 	switch {
-	case !l.leading && !l.knowsLeader():
-	case !l.leading && l.compat.stampedProposals(l.leader):
+	case l.leading:
+		l.proposeAsLeader()
+	case !l.knowsLeader():
+		// The proposals wait for an election.
+	case l.compat.stampedProposals(l.leader):
 		l.forwarding.forward()
-	case !l.leading:
+	default:
 		l.forwarding.forwardToEtcd()
-	case l.patientWithDisk() || l.leadership.outOfTouch || l.compat.switching || l.handover.keepsSilent():
-	case !l.n.queue.empty() && !l.congested():
+	}
+}
+
+// proposeAsLeader appends the queued proposals to the log, unless there is a reason to wait.
+func (l *loop) proposeAsLeader() {
+	switch {
+	case l.leadership.outOfTouch:
+		// Without a quorum, the entries could be applied long after their callers got an error.
+	case l.handover.keepsSilent():
+		// The other members are meant to elect a new leader, and an append would restart their timers.
+	case l.compat.switching:
+		// The library's node is about to be replaced by a node with other rules.
+	case l.patientWithDisk():
+		// The proposals that arrive during one write to the disk share the next write.
+	case l.n.queue.empty():
+		// There is nothing to append.
+	case l.congested():
+		// The log has to shrink first. This check is the last, because it asks for a wake-up.
+	default:
 		l.stepBatch(l.forwarding.dropStale(l.n.queue.take()))
 	}
 }
@@ -88,14 +106,31 @@ func (l *loop) takesProposals() bool { return !l.runner.awaitsDisk.Load() }
 // congested reports whether more entries would take more memory than the log may have, now or at the
 // next start. A leader then lets proposals wait. A follower drops appends, which its leader repeats.
 // It is true only while work is under way that needs no further entry, so it ends by itself.
-func (l *loop) congested() bool {
+func (l *loop) congested() bool { return l.awaitsSnapshot() || l.holdsTooMuch() }
+
+// awaitsSnapshot reports whether the log has grown too far beyond the snapshot that is being written.
+// If so, the snapshot's writer will wake the loop when it is done.
+func (l *loop) awaitsSnapshot() bool {
 	s := l.n.snaps
-	if s.busy.Load() && s.uncovered(l.applied-min(l.applied, s.begun.Load())) >= s.memory/2 {
-		s.awaited.Store(true)
-		return true
+	if !s.busy.Load() {
+		return false
 	}
-	held := l.storage.bytes + l.toDisk.bytes
-	return (l.toApplier.busy || l.toDisk.busy) && int64(held) > s.memory+s.memory/2
+	appliedSince := l.applied - min(l.applied, s.begun.Load())
+	if s.uncovered(appliedSince) < s.memory/2 {
+		return false
+	}
+	s.awaited.Store(true)
+	return true
+}
+
+// holdsTooMuch reports whether the entries in memory exceed their limit, while the disk or the
+// applier is still working on some of them.
+func (l *loop) holdsTooMuch() bool {
+	if !l.toApplier.busy && !l.toDisk.busy {
+		return false
+	}
+	held, limit := l.storage.bytes+l.toDisk.bytes, l.n.snaps.memory
+	return int64(held) > limit+limit/2
 }
 
 // endLate ends the proposals whose deadline has passed. Each tick calls it.
