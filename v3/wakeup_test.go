@@ -52,25 +52,8 @@ func watchBesideAWrite(t *testing.T, m *moments.Moment, open bool, from int64) {
 		}
 		applyAt(t, d, 6, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k")}})
 	}
-	ctx, leave := context.WithCancel(t.Context())
 	w := &interruptedWatch{Moment: m, request: &pb.WatchCreateRequest{Key: []byte("k"), StartRevision: from}}
-	o.complete(w, d)
-	c := &core{member: w, db: d, options: o, details: noDetails{}, log: o.Logger}
-	who := &callers{core: c}
-	w.server = &watchServer{service: service{core: c, callers: who, authorizer: &authorizer{c, who, nil}}}
-	rpc := rpcmeter.New(rpcmeter.Options{
-		Budget: o.Budget, MessageBytes: o.messageBytes(), Codec: encoding.GetCodecV2("proto"),
-		Sent: func(int) {}, Received: func(int) {},
-	})
-	pb.RegisterWatchServer(rpc, w)
-	rpc.Start()
-	defer rpc.Stop()
-	must.Return(t)(pb.NewWatchClient(rpc.Inside()).Watch(ctx))
-	synctest.Wait()
-	m.Waiting()
-	time.Sleep(time.Second) // mvcc lets late watches catch up on a timer
-	leave()
-	synctest.Wait()
+	w.run(t, d, o)
 	want := 1
 	if from == 0 && w.created == writtenAt {
 		want = 0
@@ -91,6 +74,28 @@ type interruptedWatch struct {
 
 	created int64
 	events  int
+}
+
+// run serves the watch until the change has been made and all events have been sent.
+func (w *interruptedWatch) run(t *testing.T, d *Database, o Options) {
+	ctx, leave := context.WithCancel(t.Context())
+	o.complete(w, d)
+	c := &core{member: w, db: d, options: o, details: noDetails{}, log: o.Logger}
+	who := &callers{core: c}
+	w.server = &watchServer{service: service{core: c, callers: who, authorizer: &authorizer{c, who, nil}}}
+	rpc := rpcmeter.New(rpcmeter.Options{
+		Budget: o.Budget, MessageBytes: o.messageBytes(), Codec: encoding.GetCodecV2("proto"),
+		Sent: func(int) {}, Received: func(int) {},
+	})
+	pb.RegisterWatchServer(rpc, w)
+	rpc.Start()
+	defer rpc.Stop()
+	must.Return(t)(pb.NewWatchClient(rpc.Inside()).Watch(ctx))
+	synctest.Wait()
+	w.Waiting()
+	time.Sleep(time.Second) // mvcc lets late watches catch up on a timer
+	leave()
+	synctest.Wait()
 }
 
 func (w *interruptedWatch) Watch(stream pb.Watch_WatchServer) error {

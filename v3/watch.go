@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -186,12 +187,13 @@ func (w *watches) start(watch *watcher) error {
 	return w.feed.start(watch)
 }
 
-// permit checks that the client may read all keys of a watch.
+// permit checks that the client may read all keys of a watch, from the revision at which it starts.
+// That revision may be history already: a share can have ended since the watch was created.
 func (w *watches) permit(watch *watcher) error {
 	if w.feed.source == nil {
 		return nil
 	}
-	return w.s.authorizer.mayWatch(w.stream.Context(), watch, watch.from)
+	return w.s.authorizer.mayWatch(w.stream.Context(), watch, cmp.Or(watch.from, watch.created+1))
 }
 
 // toLast reports whether a range goes to the last key.
