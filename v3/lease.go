@@ -31,6 +31,10 @@ func (l *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 	if err := l.open(ctx); err != nil {
 		return nil, asStatus(err)
 	}
+	// The call was authorized before the member caught up, when the lease may have had fewer keys.
+	if err := l.authorizer.guardShares(ctx, r); err != nil {
+		return nil, err
+	}
 	return propose[*pb.LeaseRevokeResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseRevoke: r})
 }
 

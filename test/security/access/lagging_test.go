@@ -111,3 +111,34 @@ func TestPasswordsThroughALaggingMember(t *testing.T) {
 	wg.Wait()
 	lagging.want(200, stranger, "GET /v2/keys/?quorum=true")
 }
+
+// A member that has not heard of a lease's shared key yet does not let a stranger delete that key.
+// The stranger may still revoke a lease without shared keys there.
+func TestRevocationThroughALaggingMember(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	members := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--bcrypt-cost=4", "--request-timeout=2m"}})
+	lead := members.AwaitLeader()
+	out := members.Without(lead)[0]
+	g, lagging := at(t, lead), at(t, out)
+	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	g.protect("v2")
+	lagging.want(200, root2, "GET /v2/keys/?quorum=true")
+
+	members.Isolate(out)
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	for dir, status := range map[string]int{allowedDir: 200, forbiddenDir: 403} {
+		g.want(200, root2, keyRequest{text: `POST /v3/lease/grant {"ID":#,"TTL":6000}`}.in(dir))
+		g.want(200, root2, keyRequest{text: `POST /v3/kv/put {` + oneKey + `,"lease":#}`}.in(dir))
+		wg.Go(func() { lagging.want(status, stranger, keyRequest{text: `POST /v3/lease/revoke {"ID":#}`}.in(dir)) })
+	}
+	const begun = `grpc_server_started_total{grpc_method="LeaseRevoke",grpc_service="etcdserverpb.Lease",grpc_type="unary"}`
+	server.Until(t, "the revocations have arrived", func() bool {
+		n, _ := server.ParseMetric(server.Get(t, out.Endpoint+"/metrics"), begun)
+		return n == 2
+	})
+	members.Heal()
+	wg.Wait()
+	g.want(200, root2, "GET /v2/keys/shut/s/k?quorum=true")
+}
