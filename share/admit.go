@@ -58,11 +58,12 @@ type transaction struct {
 	deletions []Write
 }
 
-// The reasons why a key cannot have a value. Each takes that key and the one in its way.
+// The reasons why a key cannot have a value. They name only that key and a part of its path,
+// because the writer may have no right to read other names.
 const (
 	belowPut   = "%.100s cannot be below %.100s, which the same transaction writes"
 	belowValue = "%.100s cannot be below %.100s, which has a value"
-	aboveValue = "%.100s cannot have a value, because %.100s is below it"
+	aboveValue = "%.100s cannot have a value, because there are keys below it"
 )
 
 // conflict says which value would be left above or below a key in dir; "" if none would.
@@ -96,7 +97,7 @@ func (t *transaction) conflictInV3(key, dir string) string {
 func (t *transaction) conflictBelow(key string, files iter.Seq2[string, string]) string {
 	for file := range files {
 		if !t.removes(file) {
-			return fmt.Sprintf(aboveValue, key, file)
+			return fmt.Sprintf(aboveValue, key)
 		}
 	}
 	return ""

@@ -20,7 +20,7 @@ var ErrShareBusy = status.Error(codes.Unavailable, share.ErrBusy.Cause)
 
 // checkShared refuses a request that the v2 side cannot follow, before any of it is done. It reads
 // no key for a caller without the rights, whom etcd's applier refuses: reading may take long, and a
-// refusal names keys.
+// refusal tells of other keys.
 func (d *Database) checkShared(r *pb.InternalRaftRequest, shares share.State, kv mvcc.KV) error {
 	putsShared := func(op *pb.RequestOp) bool { return shares.Has(string(op.GetRequestPut().GetKey())) }
 	t := asTxn(r)

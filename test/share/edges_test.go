@@ -14,6 +14,7 @@ import (
 
 	"pando/client"
 	"pando/test/harness/keys"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -48,8 +49,9 @@ func TestRights(t *testing.T) {
 	if _, err := root.Put(ctx, "/s/dir/secret", "value"); err != nil {
 		t.Fatal(err)
 	}
+	const hasKeysBelow = "/s/dir cannot have a value, because there are keys below it"
 	_, err := root.Put(ctx, "/s/dir", "1")
-	if err == nil || !strings.Contains(err.Error(), "/s/dir/secret is below it") {
+	if err == nil || !strings.HasSuffix(err.Error(), hasKeysBelow) {
 		t.Errorf("with all rights: %v", err)
 	}
 	for _, do := range []func() error{
@@ -72,6 +74,14 @@ func TestRights(t *testing.T) {
 	_, err = other.Txn(ctx).If(clientv3.Compare(clientv3.Value("/s/dir/secret"), "=", "value")).Then(clientv3.OpPut("/s//", "1")).Commit()
 	if !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		t.Errorf("a guess without rights: %v", err)
+	}
+
+	root = content.ConnectWith(t, clientv3.Config{Endpoints: []string{s.Endpoint}, Username: "root", Password: "x"})
+	must.Return(t)(root.RoleAdd(ctx, "one"))
+	must.Return(t)(root.RoleGrantPermission(ctx, "one", "/s/dir", "", clientv3.PermissionType(clientv3.PermReadWrite)))
+	must.Return(t)(root.UserGrantRole(ctx, "other", "one"))
+	if _, err := other.Put(ctx, "/s/dir", "1"); err == nil || !strings.HasSuffix(err.Error(), hasKeysBelow) {
+		t.Errorf("with rights to one key: %v", err)
 	}
 }
 
