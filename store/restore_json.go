@@ -19,6 +19,9 @@ const maxDepth = 1 << 16
 // decoder reads JSON as a stream: it holds a piece of the document and one string. After the first error everything
 // reads as empty, so that err has to be looked at only where a value is put to use.
 //
+// json-iterator is not used here: in a trial it took two to three times as long, accepted damaged text, and quoted
+// stored values in its errors.
+//
 //	for d.open('{'); d.field(); {
 //		switch string(d.token) { case "name": s = d.string(); default: d.skip() }
 //	}

@@ -205,6 +205,7 @@ func memberIDOf(r *http.Request) (uint64, error) {
 }
 
 // peerURLsOf reads the body of a change: JSON with a list of peer URLs, in which nothing else counts.
+// Small bodies are read by encoding/json, so that odd documents and error messages are as in etcd.
 func peerURLsOf(w http.ResponseWriter, r *http.Request) ([]string, error) {
 	if !maySendJSON(r) {
 		return nil, badContentType(r)
