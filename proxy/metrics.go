@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// What a request was dropped for: values of the label proxying_error (docs/dev/spec/cluster.md, section 10).
+// What a request was dropped for: values of the label proxying_error (docs/dev/spec/cluster.md, section 7).
 const (
 	noEndpoints   = "zero_endpoints"
 	sendingFailed = "failed_sending_request"
