@@ -131,7 +131,7 @@ func additionsOf(r *http.Request, c *store.Command) (*additions, *store.Error) {
 			return nil, err
 		}
 	}
-	if a != nil && !c.Wait {
+	if a != nil && (!c.Wait || c.Quorum) { // a quorum read is no watch
 		a.only = nil
 	} else if a != nil {
 		a.only = distinct(a.only)

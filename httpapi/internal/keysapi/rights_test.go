@@ -85,3 +85,18 @@ func TestAWatchNeedsTheRightToEachPath(t *testing.T) {
 		}
 	}
 }
+
+// With quorum=true, a GET is a read of its whole key, even if it also has wait=true.
+func TestOnlyNarrowsNoQuorumRead(t *testing.T) {
+	g := apitest.NewAuthRig(t)
+	g.As("root:rpw", "PUT", "/v2/keys/secret", "value=1")
+	for login, only := range map[string]string{"": "/open", "u:upw": "/u"} {
+		w := g.As(login, "GET", "/v2/keys/?recursive=true&wait=true&quorum=true&only="+only, "")
+		if w.Code != 401 || w.Body.String() != apitest.Unauthorized {
+			t.Errorf("%q: %d %s", login, w.Code, w.Body)
+		}
+	}
+	if w := g.As("root:rpw", "GET", "/v2/keys/?wait=true&quorum=true&only=/u", ""); !strings.Contains(w.Body.String(), "/secret") {
+		t.Errorf("root: %d %s", w.Code, w.Body)
+	}
+}
