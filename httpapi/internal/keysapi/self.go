@@ -142,8 +142,12 @@ func whoIs(v *store.View, ip netip.Addr) *self {
 			return
 		}
 		for child := range n.Children() {
-			if _, known := who.names[child.Name()]; !known && !child.Dir() {
-				who.names[child.Name()] = path.Clean("/" + strings.TrimSpace(child.Value()))
+			key := strings.TrimSpace(child.Value())
+			if key == "" { // a directory, or a value that a PUT has emptied
+				continue
+			}
+			if _, known := who.names[child.Name()]; !known {
+				who.names[child.Name()] = path.Clean("/" + key)
 			}
 		}
 	}

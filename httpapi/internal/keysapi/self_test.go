@@ -191,3 +191,18 @@ func TestSelfSendsThePreferredFormat(t *testing.T) {
 		}
 	}
 }
+
+// A PUT that only sets a TTL empties the value, and so does a script's unset variable.
+func TestEmptyMappingMapsNothing(t *testing.T) {
+	for _, form := range []string{"ttl=600&prevExist=true", "value=", "value=+%0A"} {
+		g := mapped(t)
+		g.Request("PUT", "/v2/keys/_self/192.168.0.1/me", "value=/motd")
+		g.Request("PUT", "/v2/keys/_self/192.168.0.1/me", form)
+		if got := ask(g, "192.168.0.1", "/v2/self", "Accept", "text/plain").Body.String(); got != "/host/port\t81\n" {
+			t.Errorf("after %s, the client reads %q", form, got)
+		}
+		if w := ask(g, "192.168.0.1", "/v2/self/me/motd"); w.Code != http.StatusNotFound {
+			t.Errorf("after %s: %d %s", form, w.Code, w.Body)
+		}
+	}
+}
