@@ -2,7 +2,6 @@ package keysapi
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"mime"
 	"net/http"
@@ -133,13 +132,13 @@ func originOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	return ip
 }
 
-// whoIs reads the mapping for an address. For each NAME the address itself comes before networks, and a small network before a large one.
+// whoIs reads the mapping for an address.
 func whoIs(v *store.View, ip netip.Addr) *self {
 	who := &self{ip: ip, names: map[string]string{}}
-	add := func(dir string) {
-		n, err := v.Lookup(dir)
-		if err != nil {
-			return
+	for _, dir := range who.mappingDirs() {
+		n, missing := v.Lookup(dir)
+		if missing != nil {
+			continue
 		}
 		for child := range n.Children() {
 			key := strings.TrimSpace(child.Value())
@@ -151,48 +150,78 @@ func whoIs(v *store.View, ip netip.Addr) *self {
 			}
 		}
 	}
-	if !ip.IsValid() {
-		return who
-	}
-	add(selfPrefix + "/" + ip.String())
-	for bits := ip.BitLen(); bits >= 0; bits-- {
-		network, _ := ip.Prefix(bits) // which is within the length
-		add(fmt.Sprintf("%s/%s/%d", selfPrefix, network.Addr(), bits))
-	}
 	return who
 }
 
-// targets are what a watch is for: the keys, and the mapping, which others' changes are kept out of by concerns.
+// networks yields every network that contains the client, the smallest first.
+func (s *self) networks(yield func(netip.Prefix) bool) {
+	for bits := s.ip.BitLen(); bits >= 0; bits-- {
+		network, _ := s.ip.Prefix(bits) // bits is within the address's length
+		if !yield(network) {
+			return
+		}
+	}
+}
+
+// mappingDirs returns the directories that may map names for the client. The first directory that
+// has a NAME wins.
+func (s *self) mappingDirs() []string {
+	if !s.ip.IsValid() {
+		return nil
+	}
+	dirs := []string{selfPrefix + "/" + s.ip.String()}
+	for network := range s.networks {
+		dirs = append(dirs, selfPrefix+"/"+network.String())
+	}
+	return dirs
+}
+
+// targets are the keys of a watch, and the mapping. concerns leaves out the mappings of other clients.
 func (s *self) targets(name, below string, recursive bool) []eventhistory.Target {
 	all := []eventhistory.Target{{Path: selfPrefix, Recursive: true}}
 	for mapped, key := range s.names {
-		if name == "" || name == mapped {
-			all = append(all, eventhistory.Target{Path: path.Join(wire.KeysPrefix, key, below), Recursive: recursive || name == ""})
+		if name != "" && name != mapped {
+			continue
+		}
+		all = append(all, eventhistory.Target{Path: path.Join(wire.KeysPrefix, key, below), Recursive: recursive || name == ""})
+		if strings.HasPrefix(mapped, "_") { // a recursive target skips hidden names
+			for _, dir := range s.mappingDirs() {
+				all = append(all, eventhistory.Target{Path: dir + "/" + mapped})
+			}
 		}
 	}
 	return all
 }
 
-// concerns reports whether an event of one of the targets is for this client. changed says that it is another mapping.
-func (s *self) concerns(e *eventhistory.Event) (concerned, changed bool) {
-	rest, mapping := strings.CutPrefix(e.Node.Key, selfPrefix)
-	if !mapping || rest != "" && rest[0] != '/' {
+// concerns reports whether an event of one of the targets is for this client. remaps says that the
+// event may have changed the client's mapping.
+func (s *self) concerns(e *eventhistory.Event) (concerned, remaps bool) {
+	if !withinPath(e.Node.Key, selfPrefix) {
 		return e.Index() >= s.from, false
 	}
-	parts := strings.Split(strings.TrimPrefix(rest, "/"), "/")
+	remaps = s.isMappedBy(e.Node.Key)
+	return remaps, remaps
+}
+
+// isMappedBy reports whether a path below selfPrefix is in one of mappingDirs, or above one of them.
+func (s *self) isMappedBy(storePath string) bool {
+	if storePath == selfPrefix {
+		return true
+	}
+	parts := strings.Split(strings.TrimPrefix(storePath, selfPrefix+"/"), "/")
 	ip, err := netip.ParseAddr(parts[0])
 	if err != nil {
-		return rest == "", rest == "" // all of it was removed
+		return false
 	}
 	if ip.Unmap() == s.ip {
-		return true, true
+		return true
 	}
-	if len(parts) < 2 {
-		return e.Node.Dir, e.Node.Dir // all networks that begin there
+	for network := range s.networks {
+		if network.Addr() == ip && (len(parts) == 1 || parts[1] == strconv.Itoa(network.Bits())) {
+			return true
+		}
 	}
-	bits, err := strconv.Atoi(parts[1])
-	network, invalid := ip.Prefix(bits)
-	return err == nil && invalid == nil && network.Contains(s.ip), true
+	return false
 }
 
 // shown turns a path in the store into the path that this client sees. Both begin with wire.KeysPrefix.
@@ -289,7 +318,7 @@ func (e *encoder) lines(n *store.Node) {
 
 // event is one of the tree as this client sees it. Of a mapping that has changed it learns the NAME: it has to read again.
 func (s *self) event(e *eventhistory.Event) *eventhistory.Event {
-	if _, changed := s.concerns(e); changed {
+	if _, remaps := s.concerns(e); remaps {
 		name := path.Base(e.Node.Key)
 		if e.Node.Dir || e.PrevNode != nil && e.PrevNode.Dir {
 			name = ""

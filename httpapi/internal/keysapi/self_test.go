@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/httpapi"
 	"pando/test/harness/apitest"
@@ -93,6 +94,8 @@ func TestSelfWakesForItsOwn(t *testing.T) {
 	g := mapped(t)
 	c := apitest.Dial(t, g.Listen(t)) // from 127.0.0.1, which has /web/1
 	r := bufio.NewReader(c.Get("/v2/self/host?wait=true&recursive=true&stream=true").Body)
+	g.Request("PUT", "/v2/keys/_self/10.0.0.2", "dir=true&prevExist=true&ttl=1")
+	g.Expire(t, apitest.Time.Add(time.Minute))
 	for i, write := range []string{"web/2/port", "_self/10.0.0.1/host", "other", "web/1/port", "_self/127.0.0.1/host"} {
 		g.Request("PUT", "/v2/keys/"+write, fmt.Sprintf("value=/web/%d", i))
 	}
@@ -206,3 +209,44 @@ func TestEmptyMappingMapsNothing(t *testing.T) {
 		}
 	}
 }
+
+// However a mapping ends or is overridden, the stream gets one last event, and no later value.
+func TestSelfStreamEndsWithItsMapping(t *testing.T) {
+	for _, c := range []struct{ client, name, mapping, method, key string }{
+		{"10.1.0.1", "_me", "10.1.0.1", "DELETE", "10.1.0.1/_me"},
+		{"10.1.0.1", "_me", "10.1.0.0/24", "DELETE", "10.1.0.0/24/_me"},
+		{"10.1.0.1", "_me", "10.1.0.0/24", "PUT", "10.1.0.1/_me?value=/motd"},
+		{"10.1.0.1", "_me", "10.1.0.0/16", "PUT", "10.1.0.0/24/_me?value=/motd"},
+		{"10.1.0.1", "me", "10.1.0.0/24", "expire", "10.1.0.0"},
+		{"10.1.0.1", "me", "10.1.0.0/24", "expire", "10.1.0.0/24"},
+		{"10.1.0.1", "me", "10.1.0.1", "expire", "10.1.0.1"},
+		{"10.1.0.1", "me", "10.1.0.1", "expire", ""},
+		{"fe80::1%eth0", "me", "fe80::/64", "DELETE", "fe80::/64/me"},
+	} {
+		for _, route := range []string{"/v2/self/" + c.name, "/v2/self"} {
+			g := apitest.NewRig(t, httpapi.Options{Self: &httpapi.Self{TrustedProxies: loopback}})
+			g.Request("PUT", "/v2/keys/_self/"+c.mapping+"/"+c.name, "value=/web")
+			if c.method == "expire" {
+				g.Request("PUT", "/v2/keys/_self/"+c.key, "dir=true&prevExist=true&ttl=1")
+			}
+			conn := apitest.Dial(t, g.Listen(t))
+			conn.Send("GET " + route + "?wait=true&recursive=true&stream=true HTTP/1.1\r\n" +
+				"Host: localhost\r\nX-Forwarded-For: " + c.client + "\r\n\r\n")
+			stream := bufio.NewReader(conn.Answer("GET").Body)
+			g.Request("PUT", "/v2/keys/web/k", "value=before")
+			if c.method == "expire" {
+				g.Expire(t, apitest.Time.Add(time.Minute))
+			} else {
+				g.Request(c.method, "/v2/keys/_self/"+c.key, "")
+			}
+			g.Request("PUT", "/v2/keys/web/k", "value=after")
+			if first, last := line(t, stream), line(t, stream); !strings.Contains(first, "before") || strings.Contains(last, "value") {
+				t.Errorf("%s, %v: the stream has %s%s", route, c, first, last)
+			} else if _, err := stream.ReadByte(); err == nil {
+				t.Errorf("%s, %v: the stream continues", route, c)
+			}
+		}
+	}
+}
+
+var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
