@@ -13,6 +13,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/store"
 	"pando/test/harness/apitest"
@@ -290,4 +291,37 @@ func TestAHeldRawWriteHasItsTag(t *testing.T) {
 	if w := doHeld(t, g, "PUT", "/v2/raw/k", "1", false); w.Code != 201 || w.Header().Get("ETag") != `"4"` {
 		t.Error(w.Code, w.Header())
 	}
+}
+
+// endingShare ends a share of /sh as soon as a View with its key has been read.
+type endingShare struct{ *apitest.Member }
+
+func (s endingShare) View() *store.View {
+	v := s.Member.View()
+	if n, _ := v.Lookup(wire.KeysPrefix + "/sh/k"); n != nil {
+		s.Batch(deleteKey("/sh"))
+		s.Store.NoteRemovedInV2("/sh")
+		s.Batch(setKey("/other", ""))
+	}
+	return v
+}
+
+type passwordsInV3 struct{ access.UsersV3 }
+
+func (passwordsInV3) Enabled() bool { return true }
+
+// The wait sees the key in a share, but checks its client's rights only after that share has ended.
+func TestRawWaitDoesNotReadAnEndedShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := apitest.NewMember(t, store.Options{})
+		guard := access.New(access.Options{Member: s, V3: passwordsInV3{}})
+		g := &apitest.Rig{Member: s, Handler: httpapi.New(endingShare{s}, httpapi.Options{Guard: guard})}
+		response := make(chan *httptest.ResponseRecorder)
+		go func() { response <- doRaw(g, "GET /sh/k?wait=true") }()
+		synctest.Wait()
+		s.Batch(setKey("/sh/k", "secret"))
+		if w := <-response; w.Code != http.StatusNotFound {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+	})
 }

@@ -183,6 +183,9 @@ func (k *keyWait) answer(w http.ResponseWriter, v *store.View) error {
 	if err := k.checkRights(w); err != nil {
 		return err
 	}
+	if v.Index < k.gate.Guard.Now().ClosedInV2(wire.ClientKey(k.permit.path), false) {
+		return k.answer(w, k.server.View()) // the key's share has ended since v, and so was not checked
+	}
 	n, missing := v.Lookup(k.permit.path)
 	switch {
 	case unchanged:

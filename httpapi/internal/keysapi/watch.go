@@ -137,13 +137,14 @@ type watchResponse struct {
 // withholds reports whether the client has lost the right to see an event since the watch began.
 // The watch ends there, and the client's next request is decided anew.
 func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
-	switch {
-	case e == nil:
-		return false
-	case wr.permit == nil:
-		return wr.gate.Guard.Now().HidesFromV2(wire.ClientKey(e.Node.Key), false)
+	if wr.permit != nil && wr.permit.renew(wr.Handler) != nil {
+		return true
 	}
-	return wr.permit.renew(wr.Handler) != nil
+	now, key := wr.gate.Guard.Now(), wire.ClientKey(e.Node.Key)
+	if wr.permit == nil && now.HidesFromV2(key, false) {
+		return true
+	}
+	return e.Index() < now.ClosedInV2(key, false) // a slow watch can reach a share after its end
 }
 
 func (wr *watchResponse) close() {
@@ -170,7 +171,7 @@ func pathMemory(targets []eventhistory.Target) (memory int) {
 func (wr *watchResponse) writeEvents(w http.ResponseWriter) (done bool) {
 	for {
 		e, reached, err := wr.poll()
-		if wr.withholds(e) {
+		if e != nil && wr.withholds(e) {
 			err = auth.ErrDenied
 		}
 		switch {
