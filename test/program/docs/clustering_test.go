@@ -1,7 +1,7 @@
 package docs
 
 import (
-	"net/http"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,12 +12,13 @@ import (
 
 	"pando/internal/system"
 	"pando/test/harness/manual"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/netns"
 	"pando/test/harness/server"
 )
 
-// host is one of the machines of docs/reference/static-cluster.md, with its service pando, its /var/lib and its /etc/default.
+// host is one of the machines of docs/clustering.md, with its service pando, its /var/lib and its /etc/default.
 type host struct {
 	t    *testing.T
 	name string
@@ -27,11 +28,17 @@ type host struct {
 	log  string // file with the output of the service
 }
 
-// network gives the loopback interface all the addresses that begin with 10, so that each host has its own.
-func network(t *testing.T) {
-	t.Helper()
-	netns.AddAddress(t, [4]byte{10, 0, 0, 1})
+// newHost returns the machine nodeN, which has the address 10.0.0.N.
+func newHost(t *testing.T, name string) *host {
+	h := &host{t: t, name: name, dir: t.TempDir()}
+	must.Succeed(t, os.WriteFile(h.settings(), nil, 0o600), os.Mkdir(h.programs(), 0o700))
+	for _, program := range []string{"pando", "etcdctl"} {
+		must.Succeed(t, os.Symlink(server.Build(t), filepath.Join(h.programs(), program)))
+	}
+	return h
 }
+
+func (h *host) address() string { return "10.0.0." + strings.TrimPrefix(h.name, "node") }
 
 // here turns a command of a host into one of this machine.
 func (h *host) here(command string) string {
@@ -49,6 +56,9 @@ func (h *host) here(command string) string {
 // settings is the file with the service's variables.
 func (h *host) settings() string { return filepath.Join(h.dir, "settings") }
 
+// programs is the first directory in the host's PATH.
+func (h *host) programs() string { return filepath.Join(h.dir, "bin") }
+
 // start starts the service.
 func (h *host) start() {
 	h.t.Helper()
@@ -57,12 +67,9 @@ func (h *host) start() {
 		h.t.Fatal(err)
 	}
 	defer log.Close()
-	cmd := exec.Command("bash", "-c", "exec "+filepath.Dir(server.Build(h.t))+"/"+h.here(h.unit))
+	cmd := exec.Command("bash", "-c", "exec "+h.programs()+"/"+h.here(h.unit))
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = []string{"HOME=" + h.dir}
-	if variables, err := os.ReadFile(h.settings()); err == nil {
-		cmd.Env = append(cmd.Env, strings.Fields(string(variables))...)
-	}
+	cmd.Env = append(strings.Fields(string(must.Read(h.t, h.settings()))), "HOME="+h.dir)
 	system.SignalOrphan(cmd, syscall.SIGKILL)
 	if err := cmd.Start(); err != nil {
 		h.t.Fatal(err)
@@ -77,154 +84,167 @@ func (h *host) start() {
 	})
 }
 
-// stop ends the service by a signal, or waits until it ends by itself, and returns how it ended.
-func (h *host) stop(sig os.Signal) error {
-	if sig != nil {
-		_ = h.run.Process.Signal(sig) // it may have ended
-	}
-	err := h.run.Wait()
-	h.run = nil
-	return err
-}
+const noSignal = syscall.Signal(0)
 
-// ended wants the service to have ended with status 0 or in that way.
-func (h *host) ended(how error, orSo string) {
+// stop sends the service a signal, and waits for its end. It must not have failed, although it may have ended before.
+func (h *host) stop(sig syscall.Signal) {
 	h.t.Helper()
-	if how != nil && how.Error() != orSo {
-		h.t.Errorf("a service has ended: %v", how)
+	if h.run == nil {
+		return
 	}
+	_ = h.run.Process.Signal(sig) // it may have ended
+	if err := h.run.Wait(); err != nil && err.Error() != "signal: "+sig.String() {
+		h.t.Errorf("the service of %s has ended: %v", h.name, err)
+	}
+	h.run = nil
 }
 
-// serves waits until the service answers.
+// shell runs a command in root's shell, in which pando talks to this host's member.
+func (h *host) shell(command string) (string, error) {
+	login := "export ETCDCTL_ENDPOINTS=http://" + h.address() + ":2379\n"
+	if _, err := os.Stat(h.here("/var/lib/pando/pki")); err == nil {
+		login = `export PANDO_DATA_DIR=/var/lib/pando; eval "$(pando env)"` + "\n"
+	}
+	cmd := exec.CommandContext(server.Context(h.t), "bash", "-c", h.here(login+command))
+	cmd.Dir = h.dir
+	cmd.Env = append([]string{"PATH=" + h.programs() + ":" + os.Getenv("PATH")}, server.PatientClient...)
+	out, err := cmd.CombinedOutput()
+	return strings.TrimSpace(string(out)), err
+}
+
+// await repeats a command until it prints want.
+func (h *host) await(command, want string) {
+	h.t.Helper()
+	server.Eventually(h.t, h.name+"$ "+command, func() error {
+		got, err := h.shell(command)
+		if err == nil && got == want {
+			return nil
+		}
+		return fmt.Errorf("got %q and the error %v, want %q", got, err, want)
+	})
+}
+
+// serves waits until the member has caught up with a quorum.
 func (h *host) serves() {
 	h.t.Helper()
-	url := "http://10.0.0." + strings.TrimPrefix(h.name, "node") + ":2379/v2/keys/?quorum=true"
-	server.AwaitAnswer(h.t, url, http.StatusOK, "")
+	h.await("pando --no-sync ls --quorum / &>/dev/null", "")
 }
 
 var (
-	id = regexp.MustCompile(`\b[0-9a-f]{13,16}\b`)
-	// count is of entries: what a member that is stopped has not heard yet is a matter of milliseconds.
-	count  = regexp.MustCompile(`"entries not known to be committed": \d+`)
-	moment = regexp.MustCompile(`(?m)^\S+ \S+ (INFO|WARN|ERROR) `)
+	id     = regexp.MustCompile(`\b[0-9a-f]{13,16}\b`)
+	logEnd = regexp.MustCompile(`term (\d+), entry (\d+)`)
 )
 
 // session runs the commands of the page, whose prompts name the host, in the order in which they stand there.
 type session struct {
-	t     *testing.T
-	hosts map[string]*host
-	ids   map[string]string // of members, by what stands in the page
+	t      *testing.T
+	hosts  map[string]*host
+	actual map[string]string // member IDs and the token, by what the page has in their place
 }
 
-// do runs one command and compares what it prints with what stands there.
-func (s *session) do(name, command, want string) {
+func newSession(t *testing.T) *session {
+	netns.AddAddress(t, [4]byte{10, 0, 0, 1}) // and all other addresses that begin with 10
+	return &session{t: t, hosts: map[string]*host{}, actual: map[string]string{}}
+}
+
+// host returns a machine by its name, and creates it if the name is new.
+func (s *session) host(name string) *host {
+	if s.hosts[name] == nil {
+		s.hosts[name] = newHost(s.t, name)
+	}
+	return s.hosts[name]
+}
+
+// follow runs the blocks with these names.
+func (s *session) follow(names ...string) {
 	s.t.Helper()
-	h := s.hosts[name]
-	if h == nil {
-		h = &host{t: s.t, name: name, dir: s.t.TempDir()}
-		s.hosts[name] = h
+	for _, step := range manual.Session(s.t, names...) {
+		s.run(step)
 	}
-	for there, real := range s.ids {
-		command = strings.ReplaceAll(command, there, real)
-	}
+}
+
+// run runs the commands of one prompt, and returns what they print. The page has to show the same.
+func (s *session) run(step manual.Step) string {
+	s.t.Helper()
 	got := ""
-	switch verb, _, _ := strings.Cut(command, " "); {
-	case verb == "pando":
+	for command := range strings.SplitSeq(step.Command, " && ") {
+		got += s.do(s.host(step.Machine), command)
+	}
+	s.compare(step, got)
+	return got
+}
+
+// do runs one command, in systemd's place if necessary, and returns what it prints.
+func (s *session) do(h *host, command string) string {
+	s.t.Helper()
+	for shown, actual := range s.actual {
+		command = strings.ReplaceAll(command, shown, actual)
+	}
+	switch {
+	case strings.HasPrefix(command, "pando --name"):
 		h.unit = command
+		fallthrough
+	case command == "systemctl start pando":
 		h.start()
 		h.serves()
 	case command == "systemctl stop pando":
-		h.ended(h.stop(syscall.SIGTERM), "signal: terminated")
-	case command == "systemctl start pando":
-		h.start()
+		h.stop(syscall.SIGTERM)
 	case command == "systemctl restart pando":
-		h.ended(h.stop(syscall.SIGTERM), "signal: terminated")
-		h.start()
-		h.serves()
-	case verb == "journalctl" && strings.Contains(command, "forced a new"):
-		h.serves()
-		got = s.logged(h, "WARN forced a new")
-	case verb == "journalctl":
-		h.ended(h.stop(nil), "") // it was removed
-		text := strings.Split(strings.TrimSpace(s.logged(h, "")), "\n")
-		got = strings.Join(text[max(0, len(text)-2):], "\n")
+		s.do(h, "systemctl stop pando")
+		s.do(h, "systemctl start pando")
+	case strings.HasPrefix(command, "mv "):
+		h.stop(noSignal) // a member that still runs has been removed, and has to end by itself
+		fallthrough
 	default:
-		if verb == "mv" && h.run != nil {
-			h.ended(h.stop(nil), "") // it was removed
-		}
-		if strings.Contains(command, "PANDO_FORCE_NEW_CLUSTER=true") {
-			s.lose(h)
-		}
-		out, err := exec.Command("bash", "-c", h.here(command)).CombinedOutput()
+		got, err := h.shell(command)
 		if err != nil {
-			s.t.Errorf("%s$ %s\n%v", name, command, err)
+			s.t.Fatalf("%s$ %s\n%v\n%s", h.name, command, err, got)
 		}
-		got = string(out)
+		return got
 	}
-	s.compare(name, command, strings.TrimSpace(got), strings.TrimSpace(want))
+	return ""
 }
 
-// lose kills the services of all hosts but one.
-func (s *session) lose(survivor *host) {
+// compare checks the output of a step, and learns the token and the members' IDs, which differ in each run.
+func (s *session) compare(step manual.Step, got string) {
 	s.t.Helper()
+	want := strings.TrimSpace(step.Output)
+	if want == "TOKEN" {
+		s.actual[want] = got
+		return
+	}
+	masked := func(text string) string { return logEnd.ReplaceAllString(id.ReplaceAllString(text, "ID"), "END") }
+	if masked(got) != masked(want) {
+		s.t.Fatalf("%s$ %s\ngot  %s\nwant %s", step.Machine, step.Command, got, want)
+	}
+	actual := id.FindAllString(got, -1)
+	for i, shown := range id.FindAllString(want, -1) {
+		s.actual[shown] = actual[i]
+	}
+}
+
+// startWithEtcdFlags starts the page's cluster with etcd's flags, but with n members.
+func (s *session) startWithEtcdFlags(n int) {
+	own, initial, _ := strings.Cut(strings.TrimSpace(manual.Block(s.t, "static-cluster")), "--initial-cluster ")
+	for i := 4; i <= n; i++ {
+		initial += fmt.Sprintf(",node%d=http://10.0.0.%[1]d:2380", i)
+	}
+	for i := 1; i <= n; i++ {
+		h := s.host(fmt.Sprint("node", i))
+		h.unit = strings.NewReplacer("node1", h.name, "10.0.0.1", h.address()).Replace(own) + "--initial-cluster " + initial
+		h.start()
+	}
 	for _, h := range s.hosts {
-		if h != survivor && h.run != nil {
-			h.ended(h.stop(syscall.SIGKILL), "signal: killed")
-		}
+		h.serves()
 	}
 }
 
-// logged are the lines of a service's log that begin so, without their times.
-func (s *session) logged(h *host, begin string) string {
-	s.t.Helper()
-	text, err := os.ReadFile(h.log)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	var lines []string
-	for _, line := range strings.Split(moment.ReplaceAllString(string(text), "$1 "), "\n") {
-		if strings.HasPrefix(line, begin) {
-			lines = append(lines, line)
-		}
-	}
-	return strings.Join(lines, "\n")
-}
-
-// compare learns the ids of members: each run has others.
-func (s *session) compare(name, command, got, want string) {
-	s.t.Helper()
-	same := func(text string) string { return count.ReplaceAllString(id.ReplaceAllString(text, "ID"), "COUNT") }
-	if same(got) != same(want) {
-		s.t.Fatalf("%s$ %s\ngot  %s\nwant %s", name, command, got, want)
-	}
-	real := id.FindAllString(got, -1)
-	for i, there := range id.FindAllString(want, -1) {
-		s.ids[there] = real[i]
-	}
-}
-
-// TestClustering follows docs/reference/static-cluster.md from the beginning to the end. That cluster then
-// gets the upgrade of docs/install.md, and loses most members as in docs/clustering.md.
+// TestClustering changes the members of a cluster with etcd's flags, as docs/clustering.md shows. That cluster then
+// gets the upgrade of docs/install.md.
 func TestClustering(t *testing.T) {
 	need.Long(t)
 	need.Test(t, need.Program("curl"))
-	network(t)
-	s := &session{t: t, hosts: map[string]*host{}, ids: map[string]string{}}
-	own, initial, _ := strings.Cut(manual.Block(t, "static-cluster"), "--initial-cluster ")
-	for _, n := range []string{"1", "2", "3"} {
-		h := &host{t: t, name: "node" + n, dir: t.TempDir()}
-		h.unit = strings.NewReplacer("node1", h.name, "10.0.0.1", "10.0.0."+n).Replace(own) + "--initial-cluster " + initial
-		s.hosts[h.name] = h
-		h.start()
-	}
-	for _, h := range s.hosts {
-		h.serves()
-	}
-	for _, step := range manual.Session(t, "change-members", "upgrade-binary", "lone-survivor") {
-		chain := strings.Split(step.Command, " && ")
-		for _, command := range chain[:len(chain)-1] {
-			s.do(step.Machine, command, "")
-		}
-		s.do(step.Machine, chain[len(chain)-1], step.Output)
-	}
+	s := newSession(t)
+	s.startWithEtcdFlags(3)
+	s.follow("change-members", "upgrade-binary")
 }
