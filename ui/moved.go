@@ -17,6 +17,7 @@ var movedPages = map[string]string{
 	"production.md":          "install.md#a-checklist-for-production",
 	"proxy.md":               "reference/proxy.md",
 	"reference/additions.md": "reference/api.md#additions-to-the-keys-api",
+	"reference/clients.md":   "clients.md",
 	"reference/messages.md":  "reference/troubleshooting.md",
 	"settings.md":            "reference/settings.md",
 	"sharing.md":             "reference/sharing.md",
