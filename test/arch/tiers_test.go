@@ -82,7 +82,7 @@ func checkCIRuns(t *testing.T, file, folder, name string) {
 }
 
 func TestCIRunsTheTestsOfTheGuarantees(t *testing.T) {
-	const page = "docs/reference/guarantees.md"
+	const page = "test/harness/README.md"
 	text, test := readText(t, page), regexp.MustCompile("`(Test\\w+)`")
 	group := regexp.MustCompile("((?:`Test\\w+`(?:,|\\s|and)*)+)in\\s`([\\w/]+)`")
 	checked := 0
