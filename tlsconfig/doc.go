@@ -8,7 +8,6 @@
 //	watched.go  notices that files have changed
 //	source.go   a port's files
 //	serve.go    the configuration for those who connect to the port
-//	tickets.go  which saved sessions resume
 //	dial.go     connections to other members
 //	madeup.go   certificates that are made up, for --auto-tls
 //	narrow.go   revocation lists, and names that a certificate must have

@@ -9,8 +9,6 @@ import (
 
 // Server returns the configuration for tls.NewListener on a port that has a certificate. protocols are those offered by ALPN, the
 // best first; without any, none is agreed on. Clients with which HTTP/2 may not be spoken are offered HTTP/1.1 only.
-//
-// Sessions resume. Package tls compares a saved session with the current CAs and the date, and calls VerifyConnection.
 func (s *Source) Server(protocols ...string) *tls.Config {
 	outer := s.base() // speaksHTTP2 asks about its versions and suites
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -42,12 +40,11 @@ func (s *Source) newServing(pair *tls.Certificate, pool *x509.CertPool, demanded
 	c := s.base()
 	c.Certificates = []tls.Certificate{*pair}
 	c.NextProtos = protocols
+	// nginx offers one certificate's session in place of another certificate, which the server then never sees.
+	c.SessionTicketsDisabled = demanded
 	if demanded {
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, pool
 		s.narrow(c)
-	}
-	if c.VerifyConnection != nil {
-		s.screenTickets(c)
 	}
 	plain := c.Clone()
 	plain.NextProtos = slices.DeleteFunc(slices.Clone(protocols), func(p string) bool { return p == "h2" })

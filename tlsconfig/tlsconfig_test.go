@@ -25,9 +25,6 @@ func (s *Source) look() {
 	if s.pool != nil {
 		s.pool.next.Store(0)
 	}
-	if s.revoked != nil {
-		s.revoked.next.Store(0)
-	}
 }
 
 // served is the serial number of the certificate that is shown now.

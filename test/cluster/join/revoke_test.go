@@ -3,7 +3,6 @@
 package join
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
@@ -40,23 +39,6 @@ func certificateBy(t *testing.T, c *http.Client, m *managed.Member, name string)
 	}
 	pair.Certificate, pair.Leaf = [][]byte{block.Bytes}, nil
 	return managed.HTTP(t, config)
-}
-
-func TestSavedSessionKeepsItsUserUntilTheRevocation(t *testing.T) {
-	t.Parallel()
-	m := managed.Start(t, 1)[0]
-	config := managed.TLS(t, certify(t, m, "app", "--allow", "/app/"), "app")
-	config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
-	put := func(key string, status int) {
-		t.Helper()
-		expect(t, status, managed.HTTP(t, config.Clone()), http.MethodPut, m.Endpoint+"/v2/keys"+key, "value=1")
-	}
-	put("/app/a", http.StatusCreated)
-	config.Certificates = nil // only the session can admit the client now
-	put("/app/b", http.StatusCreated)
-	put("/other", http.StatusUnauthorized)
-	m.Pando(t, "cert", "revoke", "app")
-	put("/app/c", 0)
 }
 
 func TestRevocationEndsWhatWasMadeWithTheCertificate(t *testing.T) {
