@@ -85,7 +85,7 @@ func groups(proc procfs.FS, root, controller string) []string {
 	if err != nil {
 		return nil
 	}
-	mounts, err := self.MountInfo()
+	mounts, err := os.ReadFile(filepath.Join(root, "proc/self/mountinfo")) // procfs would reject it for one odd line
 	if err != nil {
 		return nil
 	}
@@ -99,19 +99,22 @@ func groups(proc procfs.FS, root, controller string) []string {
 			kind, path = "cgroup2", g.Path
 		}
 	}
-	for _, m := range mounts {
-		if m.FSType != kind {
+	for line := range strings.SplitSeq(string(mounts), "\n") {
+		// A line is "ID PARENT DEVICE ROOT MOUNTPOINT ... - TYPE SOURCE OPTIONS". SOURCE may be empty, or a dash.
+		before, after, _ := strings.Cut(line, " - ")
+		mount, fs := strings.Split(before, " "), strings.Split(after, " ")
+		if len(mount) < 5 || len(fs) < 3 || fs[0] != kind {
 			continue
 		}
-		if _, has := m.SuperOptions[controller]; kind == "cgroup" && !has {
+		if kind == "cgroup" && !slices.Contains(strings.Split(fs[2], ","), controller) {
 			continue
 		}
 		// Without a namespace of its own, a container sees the path on the host, and has that very group mounted.
-		below, err := filepath.Rel(m.Root, path)
+		below, err := filepath.Rel(mount[3], path)
 		if err != nil || below == ".." || strings.HasPrefix(below, "../") {
 			below = "."
 		}
-		top := filepath.Join(root, m.MountPoint)
+		top := filepath.Join(root, mount[4])
 		all := []string{top}
 		for dir := filepath.Join(top, below); len(dir) > len(top); dir = filepath.Dir(dir) {
 			all = append(all, dir)

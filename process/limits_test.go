@@ -17,6 +17,8 @@ const (
 	cgroup2Mount  = "30 23 0:26 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup rw\n"
 	cgroup1Mounts = "31 30 0:27 / /sys/fs/cgroup/cpu,cpuacct rw - cgroup cgroup rw,cpu,cpuacct\n" +
 		"32 30 0:28 / /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory\n"
+	oddMounts = "40 23 0:40 / /mnt rw shared:1 - tmpfs - rw\n41 23 0:41 / /srv rw - tmpfs  rw\n" +
+		"42 23 0:42 / /a\\040-\\040b rw - tmpfs cgroup2 rw\n\n43 - cgroup2 cgroup rw\n44 23 0:44 / /opt rw - cgroup2\n"
 )
 
 func (s machineFiles) write(t *testing.T) string {
@@ -55,6 +57,18 @@ func TestReadLimits(t *testing.T) {
 			"proc/7/cgroup": "0::/\n", "proc/7/mountinfo": cgroup2Mount,
 			"sys/fs/cgroup/cpu.max": "100000 100000\n", "sys/fs/cgroup/memory.max": "67108864\n",
 		}, 2, 1, 64, true},
+		"odd mounts, version 2": {machineFiles{
+			"proc/7/cgroup": "0::/\n", "proc/7/mountinfo": oddMounts + cgroup2Mount + oddMounts,
+			"sys/fs/cgroup/cpu.max": "100000 100000\n", "sys/fs/cgroup/memory.max": "67108864\n",
+		}, 2, 1, 64, true},
+		"the control group's own source is a dash": {machineFiles{
+			"proc/7/cgroup": "4:memory:/\n", "proc/7/mountinfo": strings.ReplaceAll(cgroup1Mounts, "cgroup rw,", "- rw,"),
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "134217728\n",
+		}, 2, 2, 128, true},
+		"the control group's own source is empty": {machineFiles{
+			"proc/7/cgroup": "4:memory:/\n", "proc/7/mountinfo": strings.ReplaceAll(cgroup1Mounts, "cgroup rw,", " rw,"),
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "134217728\n",
+		}, 2, 2, 128, true},
 		"version 2 without limits": {machineFiles{
 			"proc/7/cgroup": "0::/user.slice\n", "proc/7/mountinfo": cgroup2Mount,
 			"sys/fs/cgroup/user.slice/cpu.max": "max 100000\n", "sys/fs/cgroup/user.slice/memory.max": "max\n",
