@@ -243,8 +243,22 @@ func (s *session) startWithEtcdFlags(n int) {
 // gets the upgrade of docs/install.md.
 func TestClustering(t *testing.T) {
 	need.Long(t)
-	need.Test(t, need.Program("curl"))
 	s := newSession(t)
 	s.startWithEtcdFlags(3)
-	s.follow("change-members", "upgrade-binary")
+	s.follow("change-members")
+
+	// The --initial-cluster of node3 is now out of date.
+	replaced := s.host("node3")
+	s.do(replaced, "pando set /x 1")
+	replaced.stop(syscall.SIGKILL)
+	s.do(replaced, "rm -r /var/lib/pando")
+	s.follow("repair-member")
+	replaced.await("pando --no-sync get /x", "1")
+
+	s.do(replaced, ": >/etc/default/pando")
+	s.follow("replace-by-hand")
+	replaced.await("pando --no-sync get /x", "1")
+	replaced.await(countVoters, "4")
+
+	s.follow("upgrade-binary")
 }

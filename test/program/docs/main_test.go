@@ -7,5 +7,5 @@ import (
 	"pando/test/harness/netns"
 )
 
-// The addresses in docs/reference/static-cluster.md are not those of the machine that runs the tests.
+// The addresses in docs/clustering.md are not those of the machine that runs the tests.
 func TestMain(m *testing.M) { os.Exit(netns.Run(m)) }
