@@ -84,8 +84,6 @@ func (h *host) start() {
 	})
 }
 
-const noSignal = syscall.Signal(0)
-
 // stop sends the service a signal, and waits for its end. It must not have failed, although it may have ended before.
 func (h *host) stop(sig syscall.Signal) {
 	h.t.Helper()
@@ -192,9 +190,6 @@ func (s *session) do(h *host, command string) string {
 	case command == "systemctl restart pando":
 		s.do(h, "systemctl stop pando")
 		s.do(h, "systemctl start pando")
-	case strings.HasPrefix(command, "mv "):
-		h.stop(noSignal) // a member that still runs has been removed, and has to end by itself
-		fallthrough
 	default:
 		got, err := h.shell(command)
 		if err != nil {

@@ -82,7 +82,9 @@ func TestLostQuorum(t *testing.T) {
 			// A lost machine returns with its old data, and gets the commands of node1.
 			third := strings.NewReplacer("node1", "node3", "10.0.0.1", "10.0.0.3")
 			for _, step := range manual.Session(t, kind.grow) {
-				s.run(manual.Step{Machine: third.Replace(step.Machine), Command: third.Replace(step.Command), Output: third.Replace(step.Output)})
+				s.run(manual.Step{
+					Machine: third.Replace(step.Machine), Command: third.Replace(step.Command), Output: third.Replace(step.Output),
+				})
 			}
 			newest.await(countVoters, "3")
 			newest.stop(syscall.SIGTERM)
