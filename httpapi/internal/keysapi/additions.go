@@ -2,7 +2,6 @@ package keysapi
 
 import (
 	"math"
-	"net/http"
 	"net/url"
 	"path"
 	"slices"
@@ -93,8 +92,22 @@ func added[T comparable](name string, e effect, read func(string, *T) bool, fiel
 	}
 }
 
+// noAdditions is shared by all requests without additions. Nobody changes it.
+var noAdditions = &additions{}
+
+// given reports whether the request has additions, even if they change nothing, as hidden=false.
+func (a *additions) given() bool { return a != noAdditions }
+
+// own returns additions that the caller may change.
+func (a *additions) own() *additions {
+	if !a.given() {
+		return &additions{}
+	}
+	return a
+}
+
 // shaped reports whether a read shows another part of the tree than etcd would.
-func (a *additions) shaped() bool { return a.hasEffect(shapesListing) }
+func (a *additions) shaped() bool { return a.given() && a.hasEffect(shapesListing) }
 
 // filtered reports whether a listing has to be marked as partial.
 func (a *additions) filtered() bool { return a.hasEffect(filtersListing) }
@@ -103,45 +116,58 @@ func (a *additions) hasEffect(e effect) bool {
 	return slices.ContainsFunc(addedParameters, func(p addedParameter) bool { return p.effect >= e && p.inUse(a) })
 }
 
-// additionsOf reads them from a GET or HEAD that has been understood otherwise. nil: there are none. Server-Sent Events
-// change the command: they are a stream that goes on after the last event that the client has seen.
-func additionsOf(r *http.Request, c *store.Command) (*additions, *store.Error) {
-	var a *additions
-	for rest := r.URL.RawQuery; rest != ""; {
+// additionsIn reads the added parameters of a query.
+func additionsIn(query string) (*additions, error) {
+	a := noAdditions
+	for query != "" {
 		var pair string
-		pair, rest, _ = strings.Cut(rest, "&")
+		pair, query, _ = strings.Cut(query, "&")
 		name, value, _ := strings.Cut(pair, "=")
 		row := slices.IndexFunc(addedParameters, func(p addedParameter) bool { return p.name == name })
 		if row < 0 {
 			continue
 		}
+		a = a.own()
 		value, err := url.QueryUnescape(value)
-		if a == nil {
-			a = &additions{}
-		}
 		if err != nil || !addedParameters[row].set(a, value) {
 			return nil, store.NewError(store.CodeInvalidField, `invalid value for "`+name+`"`, 0)
 		}
 	}
-	if c.Wait && acceptsEvents(r) {
-		if a == nil {
-			a = &additions{}
-		}
-		if err := a.becomeEvents(r, c); err != nil {
-			return nil, err
-		}
-	}
-	if a != nil && (!c.Wait || c.Quorum) { // a quorum read is no watch
-		a.only = nil
-	} else if a != nil {
+	if len(a.only) > 1 {
 		a.only = distinct(a.only)
 	}
-	for _, t := range a.targets() {
-		if !withinPath(t.Path, c.Path) {
-			return nil, store.NewError(store.CodeInvalidField, `"only" has a path that is not below the key`, 0)
+	return a, nil
+}
+
+// parseAdditions reads the additions of a GET or HEAD. Server-Sent Events also change the command:
+// they are a stream that continues after the last event that the client has seen.
+func (q *request) parseAdditions() error {
+	a, err := additionsIn(q.r.URL.RawQuery)
+	if err != nil {
+		return err
+	}
+	if q.cmd.Wait && acceptsEvents(q.r) {
+		a = a.own()
+		if refused := a.becomeEvents(q.r, &q.cmd); refused != nil {
+			return refused
 		}
 	}
-	return a, nil
+	q.added = a
+	for _, t := range q.narrowedTo() {
+		if !withinPath(t.Path, q.cmd.Path) {
+			return store.NewError(store.CodeInvalidField, `"only" has a path that is not below the key`, 0)
+		}
+	}
+	return nil
+}
+
+// narrowedTo returns the paths that take the place of the request's key, both for the client's rights
+// and for the work. Only a watch can be narrowed.
+func (q *request) narrowedTo() []eventhistory.Target {
+	if q.kind != kindWatch {
+		return nil
+	}
+	return q.added.only
 }
 
 func distinct(targets []eventhistory.Target) []eventhistory.Target {
@@ -150,13 +176,6 @@ func distinct(targets []eventhistory.Target) []eventhistory.Target {
 		again, seen[t] = seen[t], true
 		return again
 	})
-}
-
-func (a *additions) targets() []eventhistory.Target {
-	if a == nil {
-		return nil
-	}
-	return a.only
 }
 
 func parseNegatedFlag(text string, to *bool) bool {

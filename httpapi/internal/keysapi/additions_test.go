@@ -173,6 +173,9 @@ func subscribe(t *testing.T, g *apitest.Rig, target, header string) *bufio.Reade
 		body, _ := io.ReadAll(resp.Body)
 		t.Fatalf("%s: %s %s", target, resp.Status, body)
 	}
+	if got := resp.Header.Get("Content-Type"); strings.Contains(header, "event-stream") != (got == "text/event-stream") {
+		t.Errorf("%s: the content type is %s", target, got)
+	}
 	return bufio.NewReader(resp.Body)
 }
 

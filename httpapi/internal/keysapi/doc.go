@@ -4,7 +4,8 @@
 // A request takes these steps:
 //
 //	handler.go     what the package needs of a member, and its options
-//	keys.go        ServeKey parses the request, authorizes it and executes it
+//	keys.go        ServeKey parses the request, admits it, executes it and finishes it
+//	request.go     the one value for each request, and its kind
 //	rights.go      the rights that a request needs for its keys
 //	write.go       a write goes through the log; held.go does that without a goroutine
 //	read.go        a read shows a key or a listing of a View

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"pando/httpapi/internal/parse"
 	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
 	"pando/internal/member/outcome"
@@ -14,14 +15,11 @@ import (
 
 // heldWrite is a write whose response is held until the log has answered.
 type heldWrite struct {
-	*Handler
-	request  *http.Request
-	command  store.Command
-	progress progress
-	wake     func()
-	answered atomic.Bool // result and err are set
-	result   store.Result
-	err      error
+	request // a copy, without the form. It gets its writer when the response is due
+	wake    func()
+	decided atomic.Bool // result and err are set
+	result  store.Result
+	err     error
 
 	// The methods setOutcome and respond as functions, made once for all uses of a heldWrite.
 	onOutcome func(store.Result, outcome.Timing, error)
@@ -33,49 +31,45 @@ var heldWrites sync.Pool
 
 // writeLater sends a command through the log, and holds the response until its event is there.
 // Where many write at a time, that takes much less than a goroutine that waits for each.
-func (h *Handler) writeLater(w ability.HoldingWriter, r *http.Request, c *store.Command, p *progress) error {
+func (q *request) writeLater(w ability.HoldingWriter) error {
 	hw, reused := heldWrites.Get().(*heldWrite)
 	if !reused {
 		hw = new(heldWrite)
 		hw.onOutcome, hw.onWake = hw.setOutcome, hw.respond
 	}
-	hw.Handler, hw.request, hw.command, hw.progress, hw.wake = h, r, *c, *p, w.Waker()
-	if err := h.server.DoThen(*c, hw.onOutcome); err != nil {
+	hw.request, hw.wake = *q, w.Waker()
+	hw.w, hw.form = nil, parse.Form{} // the handler releases the body's memory
+	if err := q.server.DoThen(q.cmd, hw.onOutcome); err != nil {
 		return err
 	}
+	q.client = nil // the copy counts the request's bytes
 	w.Hold(hw.onWake)
 	return nil
 }
 
 // setOutcome keeps what the log has answered, and wakes the response.
 func (hw *heldWrite) setOutcome(result store.Result, t outcome.Timing, err error) {
-	hw.result, hw.progress.timing, hw.err = result, t, err
+	hw.result, hw.timing, hw.err = result, t, err
 	wake := hw.wake
-	hw.answered.Store(true) // from here on, respond may give hw to another request
+	hw.decided.Store(true) // from here on, respond may give hw to another request
 	wake()
 }
 
 // respond writes the response if the log has answered, and returns hw to the pool.
 func (hw *heldWrite) respond(w http.ResponseWriter) (done bool) {
-	if !hw.answered.Load() {
+	if !hw.decided.Load() {
 		return false
 	}
-	p, err := &hw.progress, hw.err
-	if errors.Is(err, access.ErrOutdated) {
+	hw.w = w
+	if errors.Is(hw.err, access.ErrOutdated) {
 		w.(ability.HoldingWriter).WillWait()
-		hw.result, err = hw.writeAgain(hw.request, hw.command)
+		hw.result, hw.err = hw.writeAgain()
 	}
-	p.executed = hw.Now().Sub(p.started)
-	if hw.slow.Is(p.executed) {
+	hw.executed = hw.Now().Sub(hw.started)
+	if hw.slow.Is(hw.executed) {
 		w.(ability.HoldingWriter).WillWait() // for the line in the log
 	}
-	if err == nil {
-		err = hw.answerWrite(w, &hw.result, p)
-	}
-	if err != nil {
-		p.status = hw.fail(w, hw.request, err)
-	}
-	hw.observe(hw.request, p, false)
+	hw.finish(hw.answerWrite(&hw.result, hw.err))
 	*hw = heldWrite{onOutcome: hw.onOutcome, onWake: hw.onWake}
 	heldWrites.Put(hw)
 	return true

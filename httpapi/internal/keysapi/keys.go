@@ -6,7 +6,6 @@ import (
 
 	"pando/auth"
 	"pando/httpapi/internal/gate"
-	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
@@ -24,149 +23,120 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // ServeKey answers a request for a key, "" for the root: docs/dev/spec/keys.md, section 5.
 func (h *Handler) ServeKey(w http.ResponseWriter, r *http.Request, key string) {
-	raw := wire.IsRaw(r.URL.Path)
-	switch {
-	case r.Method == http.MethodGet, r.Method == http.MethodPut, r.Method == http.MethodHead, r.Method == http.MethodDelete:
-	case raw:
-		h.refuseMethod(w, r, rawMethods)
-		return
-	case r.Method != http.MethodPost:
-		h.refuseMethod(w, r, keysMethods)
+	route, methods := wire.KeysRoute, keysMethods
+	if wire.IsRaw(r.URL.Path) {
+		route, methods = wire.RawRoute, rawMethods
+	}
+	if !takesMethod(route, r.Method) {
+		h.refuseMethod(w, r, methods)
 		return
 	}
-	p := progress{started: h.Now(), raw: raw}
-	f := parse.NewForm(h.Bodies, h.gate.Budget)
-	defer f.Release()
-	c, err := h.parseRequest(w, r, key, &f, &p)
-	var a *additions
-	if err == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
-		var refused *store.Error
-		if a, refused = additionsOf(r, &c); refused != nil {
-			err = refused
-		}
+	q := h.newRequest(w, r, route)
+	defer q.form.Release()
+	if err := q.parse(key); err != nil {
+		q.finish(q.malformed(err))
+		return
 	}
-	if err == nil {
-		err = h.execute(w, r, &c, a, &f, &p)
-	} else if !h.gate.Guard.Serves(h.server.View(), access.WithV2) {
-		err = gate.ErrNotServed
-	} else {
-		p.client = h.gate.Count(r, "")
-	}
+	v, err := q.admit()
 	if errors.Is(err, gate.ErrMustWait) {
 		w.(ability.HoldingWriter).Decline()
 		return
 	}
+	if err == nil {
+		err = q.execute(v)
+	}
+	q.finish(err)
+}
+
+func takesMethod(route, method string) bool {
+	switch method {
+	case http.MethodGet, http.MethodHead, http.MethodPut, http.MethodDelete:
+		return true
+	}
+	return method == http.MethodPost && route == wire.KeysRoute
+}
+
+// malformed counts a request that could not be parsed, and returns the error for its client.
+func (q *request) malformed(err error) error {
+	if !q.gate.Guard.Serves(q.server.View(), access.WithV2) {
+		return gate.ErrNotServed
+	}
+	q.client = q.gate.Count(q.r, "")
+	return err
+}
+
+// admit checks the client's rights, and counts the request. It returns the View by which the rights
+// were checked. After gate.ErrMustWait nothing has been counted, because the request comes again.
+func (q *request) admit() (*store.View, error) {
+	if err := q.gate.AwaitState(q.w, q.r); err != nil {
+		return nil, err
+	}
+	v, user, err := q.authorize(rememberedPassword)
+	if !gate.MayWait(q.w) && q.mustWait(v, err) {
+		return nil, gate.ErrMustWait
+	}
+	if errors.Is(err, auth.ErrUnverified) {
+		began := q.Now()
+		v, user, err = q.authorize(anyPassword)
+		q.password = q.Now().Sub(began)
+	}
+	q.client = q.gate.Count(q.r, user)
+	q.gate.RecordRefusal(q.r, q.client, &q.cmd, err)
+	q.Observer.KeyV2(wire.ClientKey(q.cmd.Path))
+	q.server.View().CountAuthLookup()
+	return v, err
+}
+
+// mustWait reports whether the request could block a goroutine that serves many connections. v and
+// refusal are the results of authorize.
+func (q *request) mustWait(v *store.View, refusal error) bool {
+	if refusal != nil {
+		return errors.Is(refusal, auth.ErrUnverified) // for the check of the password
+	}
+	switch q.kind {
+	case kindWrite:
+		return q.ttl.outdates(&q.cmd) || q.gate.CutOff() // for the agreed time, or for a leader
+	case kindRead:
+		return q.mayTakeLong(v)
+	case kindRawRead:
+		return q.rawNeedsQuorum(v) || q.mayTakeLong(v)
+	}
+	return true
+}
+
+// mayTakeLong reports whether a read may have to search, or to wait until its client has read a part
+// of the response.
+func (q *request) mayTakeLong(v *store.View) bool {
+	if q.added.given() {
+		return true
+	}
+	q.found, _ = v.Lookup(q.cmd.Path)
+	return q.found != nil && isLong(q.found)
+}
+
+// execute does what the request asks for, and responds. v is the View that has admitted the request.
+// If execute returns an error, nothing has been sent yet.
+func (q *request) execute(v *store.View) error {
+	switch q.kind {
+	case kindWrite:
+		return q.write(v)
+	case kindQuorumRead:
+		return q.readWithQuorum()
+	case kindWatch:
+		return q.watch(q.permit(v))
+	case kindRawRead, kindRawWait:
+		return q.readRaw(v)
+	default:
+		return q.read(v)
+	}
+}
+
+// finish sends the error, if there is one, and reports the request.
+func (q *request) finish(err error) {
 	if err != nil {
-		pinned, release := h.gate.PinBody(w, r, f.Drop(&c)) // a failed comparison quotes the body
+		pinned, release := q.gate.PinBody(q.w, q.r, q.form.Drop(&q.cmd)) // a failed comparison quotes the body
 		defer release()
-		p.status = h.fail(pinned, r, err)
+		q.status = q.fail(pinned, q.r, err)
 	}
-	h.observe(r, &p, c.Quorum)
-}
-
-// parseRequest reads the body of a request, and makes a command of the request.
-func (h *Handler) parseRequest(w http.ResponseWriter, r *http.Request, key string, f *parse.Form, p *progress) (store.Command, error) {
-	now := p.started
-	var value string
-	var err error
-	if p.raw {
-		value, err = h.readRawRequest(w, r, f, p)
-	} else {
-		err = f.Read(w, r, h.BodyBytes)
-	}
-	if err != nil {
-		return store.Command{}, err
-	}
-	if parse.AwaitsBody(r) {
-		now = h.Now() // a TTL begins when the request has come
-		p.read = now.Sub(p.started)
-	}
-	p.ttl.at, p.ttl.agreed = h.Clock.At(now)
-	c, refused := parse.Command(r.Method, key, r.URL.RawQuery, f, p.ttl.at)
-	if refused != nil {
-		return c, refused
-	}
-	if p.raw {
-		c.Val = value
-	}
-	return c, nil
-}
-
-// execute checks that the client may do what it asks for, does it and answers. If it returns an
-// error, nothing has been answered yet.
-func (h *Handler) execute(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, f *parse.Form, p *progress) error {
-	if !gate.MayWait(w) && (p.ttl.outdates(c) || (!wire.IsRead(r) && h.gate.CutOff())) {
-		return gate.ErrMustWait
-	}
-	v, err := h.authorizeAndCount(w, r, c, a, p)
-	if err != nil {
-		return err
-	}
-	switch {
-	case p.raw && wire.IsRead(r):
-		return h.readRaw(w, r, c, a, v, p)
-	case wire.IsRead(r) && c.Quorum:
-		v, err = h.quorumView(w, r, c, a, p)
-		if err != nil {
-			return err
-		}
-		return h.read(w, r, c, a, v, p)
-	case c.Wait:
-		return h.watch(w, r, c, a, permitFor(r, c, a, v), p.client)
-	case c.Method == http.MethodGet, c.Method == http.MethodHead:
-		return h.read(w, r, c, a, v, p)
-	}
-	var refused *store.Error
-	if p.conditional, refused = addConditions(r, c, v); refused != nil {
-		return refused
-	}
-	if p.raw && updatesDirectory(c, v) {
-		return store.NewError(store.CodeNotFile, c.Path, v.Index)
-	}
-	if p.ttl.outdates(c) {
-		if err := h.restamp(w, r, p.ttl, c); err != nil {
-			return err
-		}
-	}
-	c.AsOf, c.Caller = v.RaftIndex, p.client
-	return h.write(w, r, c, f, p)
-}
-
-// quorumView returns a View that has every write which was acknowledged before the call, if the
-// client may still read by that View.
-func (h *Handler) quorumView(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
-	if err := h.server.ReadBarrier(wire.DetachedContext(r)); err != nil {
-		return nil, err
-	}
-	v, _, err := h.authorizeKey(w, r, c, a, true)
-	p.executed = h.Now().Sub(p.started)
-	return v, err
-}
-
-// authorizeAndCount first waits until keys are served. After gate.ErrMustWait nothing has been
-// counted, because the request comes again.
-func (h *Handler) authorizeAndCount(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, p *progress) (*store.View, error) {
-	if err := h.gate.AwaitState(w, r); err != nil {
-		return nil, err
-	}
-	v, user, err := h.authorizeKey(w, r, c, a, false)
-	if errors.Is(err, auth.ErrUnverified) { // a remembered password needs no look at the clock
-		if !gate.MayWait(w) {
-			return nil, gate.ErrMustWait
-		}
-		began := h.Now()
-		v, user, err = h.authorizeKey(w, r, c, a, true)
-		p.password = h.Now().Sub(began)
-	}
-	if err == nil && r.Method == http.MethodGet && !gate.MayWait(w) {
-		p.found, _ = v.Lookup(c.Path)
-		if c.Quorum || c.Wait || a != nil || (p.found != nil && isLong(p.found)) || (p.raw && isBehind(v, r)) {
-			return nil, gate.ErrMustWait
-		}
-	}
-	p.client = h.gate.Count(r, user)
-	h.gate.RecordRefusal(r, p.client, c, err)
-	h.Observer.KeyV2(wire.ClientKey(c.Path))
-	h.server.View().CountAuthLookup()
-	return v, err
+	q.observe()
 }

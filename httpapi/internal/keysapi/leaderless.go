@@ -22,7 +22,7 @@ func (h *Handler) led() context.Context {
 // ledFor returns the context with which a watch ends. Heartbeats tell a client that its watch is
 // current, and a member without a leader cannot know that. Other watches wait there, as in etcd.
 func (h *Handler) ledFor(a *additions) context.Context {
-	if a != nil && a.heartbeat > 0 {
+	if a.heartbeat > 0 {
 		return h.led()
 	}
 	return context.Background()

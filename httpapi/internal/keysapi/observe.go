@@ -12,7 +12,6 @@ import (
 	"pando/internal/logs/logmark"
 	"pando/internal/member/outcome"
 	"pando/slowlog"
-	"pando/store"
 )
 
 // quorumGet is the method that etcd's metrics have for quorum reads.
@@ -36,19 +35,14 @@ func (t *timingContext) Value(key any) any {
 // progress is when a request on the keys API reached which step, for metrics and the log of slow
 // requests.
 type progress struct {
-	raw         bool // the request is for /v2/raw
-	omitValues  bool // from the response to a write
-	conditional bool // by a header
-	ttl         ttlStart
-	found       *store.Node // what a GET asks for, if that has been looked up
-	started     time.Time
-	read        time.Duration  // until it was parsed
-	executed    time.Duration  // until the log or the quorum had answered; 0 if neither was asked
-	timing      outcome.Timing // of a write
-	status      int            // 0 for a watch
-	password    time.Duration  // that the check of one took, after read; 0 if it was remembered
-	client      *traffic.Client
-	sent        int64 // bytes of the answer
+	started  time.Time
+	parsed   time.Duration  // until it was parsed
+	executed time.Duration  // until the log or the quorum had answered; 0 if neither was asked
+	timing   outcome.Timing // of a write
+	status   int            // 0 for a watch
+	password time.Duration  // that the check of a password took; 0 if it was remembered
+	client   *traffic.Client
+	sent     int64 // bytes of the answer
 }
 
 // user is the name that the client has proved, if any.
@@ -60,21 +54,21 @@ func (p *progress) user() string {
 }
 
 // observe reports an answered request to the observer, and to the log if it was slow.
-func (h *Handler) observe(r *http.Request, p *progress, quorum bool) {
-	p.client.Transferred(requestBytes(r) + int(p.sent))
-	if p.status == 0 {
+func (q *request) observe() {
+	q.client.Transferred(requestBytes(q.r) + int(q.sent))
+	if q.status == 0 {
 		return
 	}
-	method := r.Method
-	if quorum && method == http.MethodGet {
+	method := q.r.Method
+	if method == http.MethodGet && q.cmd.Quorum { // also on /v2/raw, and if the request is malformed
 		method = quorumGet
 	}
-	took := h.Now().Sub(p.started)
-	h.answered(method, p.status, took)
-	if h.Tracer != nil {
-		h.trace(r, p, took)
+	took := q.Now().Sub(q.started)
+	q.answered(method, q.status, took)
+	if q.Tracer != nil {
+		q.trace(q.r, q.route, &q.progress, took)
 	}
-	h.logIfSlow(r, p, took)
+	q.logIfSlow(q.r, &q.progress, took)
 }
 
 func (h *Handler) logIfSlow(r *http.Request, p *progress, took time.Duration) {
@@ -89,7 +83,7 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 	fields := []zap.Field{
 		zap.String("method", r.Method), zap.String("path", r.URL.Path[:min(len(r.URL.Path), slowlog.MaxName)]),
 		zap.String("remote", r.RemoteAddr), zap.Int("status", p.status),
-		zap.Duration("took", took), zap.Duration("request", p.read),
+		zap.Duration("took", took), zap.Duration("request", p.parsed),
 	}
 	if p.client != nil && p.client.User != "" {
 		fields = append(fields, zap.String("user", p.client.User))
@@ -106,25 +100,21 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 		fields = append(fields, logmark.Omit)
 	}
 	if p.executed > 0 {
-		fields = append(fields, zap.Duration("log", p.executed-p.read-p.password))
+		fields = append(fields, zap.Duration("log", p.executed-p.parsed-p.password))
 	}
-	return append(fields, zap.Duration("encode", took-max(p.read+p.password, p.executed)))
+	return append(fields, zap.Duration("encode", took-max(p.parsed+p.password, p.executed)))
 }
 
 // trace sends the span of a request, with the same stages as the line about a slow request.
-func (h *Handler) trace(r *http.Request, p *progress, took time.Duration) {
-	route := wire.KeysRoute
-	if p.raw {
-		route = wire.RawRoute
-	}
+func (h *Handler) trace(r *http.Request, route string, p *progress, took time.Duration) {
 	span := wire.StartSpan(h.Tracer, r, route, p.started)
 	if span == nil {
 		return
 	}
-	span.Stage("request", 0, p.read)
-	admitted := p.read + p.password
+	span.Stage("request", 0, p.parsed)
+	admitted := p.parsed + p.password
 	if p.password > 0 {
-		span.Stage("password", p.read, admitted)
+		span.Stage("password", p.parsed, admitted)
 	}
 	if p.executed > 0 {
 		span.Stage("log", admitted, p.executed)

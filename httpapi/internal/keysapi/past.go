@@ -1,8 +1,6 @@
 package keysapi
 
 import (
-	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,7 +13,6 @@ import (
 	"time"
 
 	"pando/httpapi/internal/gate"
-	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/internal/backups/past"
 	"pando/internal/duration"
@@ -109,66 +106,63 @@ func (h *Handler) ServeMoment(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) ServePastKeys(w http.ResponseWriter, r *http.Request) {
 	r = r.Clone(r.Context()) // roles are matched against the path
 	r.URL.Path = wire.KeysRoute + strings.TrimPrefix(r.URL.Path, pastKeysRoute)
-	if err := h.readPast(w, r); err != nil {
+	q := h.newRequest(w, r, pastKeysRoute)
+	if err := q.readPast(); err != nil {
 		h.fail(w, r, h.pastFailure(w, err))
 	}
 }
 
-func (h *Handler) readPast(w http.ResponseWriter, r *http.Request) error {
-	key, _ := wire.KeyFromPath(r.URL.Path)
-	c, refused := parse.Command(r.Method, key, r.URL.RawQuery, &parse.Form{}, h.Now())
-	if refused != nil {
-		return refused
+func (q *request) readPast() error {
+	key, _ := wire.KeyFromPath(q.r.URL.Path)
+	if err := q.parse(key); err != nil {
+		return err
 	}
-	a, refused := additionsOf(r, &c)
-	if refused != nil {
-		return refused
-	}
-	if c.Wait {
+	if q.kind == kindWatch {
 		return store.NewError(store.CodeInvalidField, "the past cannot be watched", 0)
 	}
-	m, err := momentOf(r.URL.Query(), h.Now())
-	var p progress
-	if err == nil {
-		_, err = h.authorizeAndCount(w, r, &c, a, &p)
-	}
+	m, err := momentOf(q.r.URL.Query(), q.Now())
 	if err != nil {
 		return err
 	}
-	present, err := h.resolve(r, &m, c.Quorum, p.user())
+	if _, err := q.admit(); err != nil {
+		return err
+	}
+	present, err := q.resolve(&m)
 	if err != nil {
 		return err
 	}
 	if present == nil {
-		return h.readReplayed(w, r, &c, a, m, p.user())
+		return q.readReplayed(m)
 	}
-	if _, missing := present.Lookup(c.Path); missing == nil {
-		long, end, err := h.beginLong(w, r, &c, a, present, p.user())
+	w := q.w
+	if n, missing := present.Lookup(q.cmd.Path); missing == nil {
+		long, end, err := q.beginLong(present, n)
 		if err != nil {
 			return err
 		}
 		defer end()
 		w = long
 	}
-	return h.writePast(w, r, &c, a, h.Past.Present(present))
+	return q.writePast(w, q.Past.Present(present))
 }
 
 // resolve turns a time into an index. It returns a View if the moment is the present. A member that
 // is behind catches up first.
-func (h *Handler) resolve(r *http.Request, m *moment, quorum bool, user string) (*store.View, error) {
+func (q *request) resolve(m *moment) (*store.View, error) {
 	if !m.time.IsZero() {
-		then, err := h.when(r, m.time, user)
+		then, err := q.when(m.time)
 		if err != nil {
 			return nil, err
 		}
 		m.index = &then.Index
 	}
-	if quorum || m.revision != nil || m.index != nil && *m.index > h.server.View().Index {
-		if err := h.server.ReadBarrier(r.Context()); err != nil {
+	behind := m.index != nil && *m.index > q.server.View().Index
+	if q.cmd.Quorum || m.revision != nil || behind {
+		if err := q.server.ReadBarrier(q.r.Context()); err != nil {
 			return nil, err
 		}
 	}
-	switch v := h.server.View(); {
+	switch v := q.server.View(); {
 	case m.revision != nil:
 	case m.index == nil || *m.index == v.Index:
 		return v, nil
@@ -179,37 +173,37 @@ func (h *Handler) resolve(r *http.Request, m *moment, quorum bool, user string) 
 	return nil, nil
 }
 
-func (h *Handler) when(r *http.Request, at time.Time, user string) (past.Moment, error) {
-	leave, err := h.gate.Enter(r, access.Moment, user)
+func (q *request) when(at time.Time) (past.Moment, error) {
+	leave, err := q.gate.Enter(q.r, access.Moment, q.user())
 	if err != nil {
 		return past.Moment{}, err
 	}
 	defer leave()
-	return h.Past.When(r.Context(), at)
+	return q.Past.When(q.r.Context(), at)
 }
 
 // readReplayed answers from a replay. Once the answer begins, the request has no place any more, and
 // is charged only for the node that it shows.
-func (h *Handler) readReplayed(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, m moment, user string) error {
-	leave, err := h.gate.Enter(r, access.Replay, user)
+func (q *request) readReplayed(m moment) error {
+	leave, err := q.gate.Enter(q.r, access.Replay, q.user())
 	if err != nil {
 		return err
 	}
 	defer leave()
-	account := h.gate.Budget.Account(r.Context())
+	account := q.gate.Budget.Account(q.r.Context())
 	hold := &budget.Hold{Account: account}
 	defer hold.Close()
 	var state *past.State
-	if scope := (past.Scope{Key: wire.ClientKey(c.Path), Recursive: c.Recursive}); m.revision != nil {
-		state, err = h.Past.AtRevision(r.Context(), hold, scope, *m.revision)
+	if scope := (past.Scope{Key: wire.ClientKey(q.cmd.Path), Recursive: q.cmd.Recursive}); m.revision != nil {
+		state, err = q.Past.AtRevision(q.r.Context(), hold, scope, *m.revision)
 	} else {
-		state, err = h.Past.AtIndex(r.Context(), hold, scope, *m.index)
+		state, err = q.Past.AtIndex(q.r.Context(), hold, scope, *m.index)
 	}
 	if err != nil {
 		return err
 	}
 	var shown int64
-	if n, missing := state.View.Lookup(c.Path); missing == nil {
+	if n, missing := state.View.Lookup(q.cmd.Path); missing == nil {
 		shown = memoryOf(n)
 	}
 	begin := sync.OnceFunc(func() {
@@ -218,21 +212,24 @@ func (h *Handler) readReplayed(w http.ResponseWriter, r *http.Request, c *store.
 	})
 	account.Await(shown)
 	defer account.Await(-shown)
-	return h.writePast(gate.LeaveOnWrite(chargedWriter{w, account}, begin), r, c, a, state)
+	return q.writePast(gate.LeaveOnWrite(chargedWriter{q.w, account}, begin), state)
 }
 
 // authorizePast decides once more, by today's rights: they may have changed during the replay. What
-// was shared then is guarded as what is shared now.
-func (h *Handler) authorizePast(r *http.Request, c *store.Command, a *additions, then *store.View) error {
-	_, err := h.gate.Authorize(access.WithV2, func(v *store.View, now access.State) error {
-		asked := claimOf(gate.CredentialsOf(r), r, c, a)
-		if err := asked.check(r.Context(), h.gate.Guard, v, now); err != nil {
+// was shared then is guarded as what is shared now. A tag needs the right to a recursive read.
+func (q *request) authorizePast(then *store.View, tagged bool) error {
+	asked := q.claim(gate.CredentialsOf(q.r))
+	if tagged {
+		asked.want.Recursive, asked.subtree = true, true
+	}
+	_, err := q.gate.Authorize(access.WithV2, func(v *store.View, now access.State) error {
+		if err := asked.check(q.r.Context(), q.gate.Guard, v, now); err != nil {
 			return err
 		}
-		key := wire.ClientKey(c.Path)
+		key := wire.ClientKey(q.cmd.Path)
 		wasShared := access.Shares(then.RecordedShares()).ClassOfPath(key, asked.subtree) == access.Shared
 		if wasShared || then.Index < now.ClosedInV2(key, asked.subtree) {
-			return h.gate.Guard.Allow(r.Context(), v, now.Need(access.V2, access.Shared), asked.who, asked.want)
+			return q.gate.Guard.Allow(q.r.Context(), v, now.Need(access.V2, access.Shared), asked.who, asked.want)
 		}
 		return nil
 	})
@@ -248,31 +245,30 @@ type pastFacts struct {
 	Timed        []string  `json:"timed,omitempty"` // shared keys that expire, although their nodes do not say so
 }
 
-func (h *Handler) factsOf(ctx context.Context, s *past.State, c *store.Command, a *additions) (pastFacts, error) {
-	key := wire.ClientKey(c.Path)
+func (q *request) factsOf(s *past.State) (pastFacts, error) {
+	key := wire.ClientKey(q.cmd.Path)
 	facts := pastFacts{Index: s.View.Index, Time: s.Time.UTC(), ExpiresAbove: s.ExpiresAbove(key)}
-	if !c.Recursive { // the client need not have the right to the names below
+	if !q.cmd.Recursive { // the client need not have the right to the names below
 		return facts, nil
 	}
-	leased, err := h.Past.Leased(ctx, s, key)
-	facts.Timed = shownTo(a, key, append(leased, s.Expiring(key)...))
-	facts.Shares = shownTo(a, key, past.SharesAt(s.View, key))
+	leased, err := q.Past.Leased(q.r.Context(), s, key)
+	facts.Timed = shownTo(q.added, key, append(leased, s.Expiring(key)...))
+	facts.Shares = shownTo(q.added, key, past.SharesAt(s.View, key))
 	return facts, err
 }
 
 // writePast answers as read does, and adds the facts. They count for a missing key, too.
-func (h *Handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, s *past.State) error {
-	a = cmp.Or(a, &additions{})
-	n, missing := s.View.Lookup(c.Path)
-	tagged := a.tag && missing == nil && n.Dir()
-	if err := h.authorizePast(r, &store.Command{Path: c.Path, Recursive: c.Recursive || tagged}, a, s.View); err != nil {
+func (q *request) writePast(w http.ResponseWriter, s *past.State) error {
+	n, missing := s.View.Lookup(q.cmd.Path)
+	tagged := q.added.tag && missing == nil && n.Dir()
+	if err := q.authorizePast(s.View, tagged); err != nil {
 		return err
 	}
-	facts, err := h.factsOf(r.Context(), s, c, a)
+	facts, err := q.factsOf(s)
 	if err != nil {
 		return err
 	}
-	h.setHeaders(w, s.View.Index, h.server.View())
+	q.setHeaders(w, s.View.Index, q.server.View())
 	if missing != nil {
 		wire.WriteJSON(w, missing.Status(), map[string]any{
 			"errorCode": missing.Code, "message": missing.Message, "cause": wire.ClientKey(missing.Cause),
@@ -282,16 +278,16 @@ func (h *Handler) writePast(w http.ResponseWriter, r *http.Request, c *store.Com
 	}
 	enc := newEncoder(w)
 	defer enc.free()
-	enc.exact, enc.now = a.exact, s.Time.Add(-h.Clock.Ahead()) // the past is dated by the host's clock
+	enc.exact, enc.now = q.added.exact, s.Time.Add(-q.Clock.Ahead()) // the past is dated by the host's clock
 	if s.Time.IsZero() {
-		enc.now = h.agreedNow()
+		enc.now = q.agreedNow()
 	}
 	if tagged {
 		enc.tag = n.Tag()
 	}
 	text, _ := json.Marshal(facts) // numbers, strings and a time of this era
 	enc.raw(`{"action":"get","past":` + string(text) + `,"node":{`)
-	enc.topNode(n, wire.ClientKey(c.Path), c.Recursive, a)
+	enc.topNode(n, wire.ClientKey(q.cmd.Path), q.cmd.Recursive, q.added)
 	enc.raw("}\n")
 	enc.end()
 	return nil

@@ -23,11 +23,12 @@ var (
 
 // readRawRequest returns the value that a PUT sends. It refuses whatever the route would otherwise
 // ignore, so that a misspelt condition writes nothing.
-func (h *Handler) readRawRequest(w http.ResponseWriter, r *http.Request, f *parse.Form, p *progress) (value string, err error) {
+func (q *request) readRawRequest() (value string, err error) {
+	r := q.r
 	if wire.IsRead(r) {
 		return "", checkRawNames(r, rawReadParameters)
 	}
-	value, err = f.ReadDecoded(w, r, h.BodyBytes)
+	value, err = q.form.ReadDecoded(q.w, r, q.BodyBytes)
 	if err != nil {
 		return "", err
 	}
@@ -35,7 +36,7 @@ func (h *Handler) readRawRequest(w http.ResponseWriter, r *http.Request, f *pars
 		return "", wire.InvalidField("a value cannot be written in parts: omit Content-Range")
 	}
 	query := r.URL.Query() // parse.Command reports a malformed query
-	if query.Has(parse.OmitValuesParameter) && !parse.Flag(query.Get(parse.OmitValuesParameter), &p.omitValues) {
+	if query.Has(parse.OmitValuesParameter) && !parse.Flag(query.Get(parse.OmitValuesParameter), &q.omitValues) {
 		return "", wire.InvalidField("invalid value for %q", parse.OmitValuesParameter)
 	}
 	if r.Method == http.MethodDelete {
@@ -71,12 +72,13 @@ func checkRawDelete(r *http.Request, query url.Values, body string) error {
 
 // rawResult sets the headers of a successful write, and returns the event to send. Watchers share
 // e, so values are omitted from a copy.
-func rawResult(header http.Header, e *eventhistory.Event, p *progress) *eventhistory.Event {
+func (q *request) rawResult(e *eventhistory.Event) *eventhistory.Event {
+	header := q.w.Header()
 	header["Cache-Control"] = noStore
 	if e.Node.Value != nil { // a deleted key has no tag
 		setTag(header, e.Index())
 	}
-	if !p.omitValues {
+	if !q.omitValues {
 		return e
 	}
 	short := &eventhistory.Event{Action: e.Action, Node: e.Node}
@@ -98,46 +100,48 @@ func updatesDirectory(c *store.Command, v *store.View) bool {
 	return n != nil && n.Dir()
 }
 
-// isBehind reports whether the client has seen a later state than v, by its tag.
-func isBehind(v *store.View, r *http.Request) bool {
-	return knownTags(r.Header["If-None-Match"]).newest() > v.Index ||
-		knownTags(r.Header["If-Match"]).newest() > v.Index
+// rawNeedsQuorum reports whether this member has to catch up before a read. The client may ask for
+// that, or have a tag from a later state than v.
+func (q *request) rawNeedsQuorum(v *store.View) bool {
+	newest := max(knownTags(q.r.Header["If-None-Match"]).newest(), knownTags(q.r.Header["If-Match"]).newest())
+	return q.cmd.Quorum || newest > v.Index
 }
 
 // readRaw answers a GET or HEAD, or begins its wait. If the member is still behind the client's tag
 // after a quorum read, the cluster has been restored, and the current value is the answer.
-func (h *Handler) readRaw(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) (err error) {
-	if c.Quorum || isBehind(v, r) {
-		if c.Wait && h.led().Err() != nil {
+func (q *request) readRaw(v *store.View) (err error) {
+	path, waits := q.cmd.Path, q.kind == kindRawWait
+	if q.rawNeedsQuorum(v) {
+		if waits && q.led().Err() != nil {
 			return errNoLeader
 		}
-		v, err = h.quorumView(w, r, c, a, p)
+		v, err = q.quorumView()
 		if err != nil {
 			return err
 		}
 	}
-	n, refused := p.lookup(v, c.Path)
+	n, refused := q.lookup(v)
 	v.CountGet(false, refused == nil)
-	known := knownTags(r.Header["If-None-Match"])
-	required := knownTags(r.Header["If-Match"])
+	known := knownTags(q.r.Header["If-None-Match"])
+	required := knownTags(q.r.Header["If-Match"])
 	switch {
-	case n == nil && !c.Wait:
+	case n == nil && !waits:
 		return refused
 	case n == nil && known.isEmpty() && required.isEmpty():
-		return h.waitForKey(w, r, c, a, v, 0, p.client)
+		return q.waitForKey(v, 0)
 	case n == nil:
-		return asNotFound(refused, c.Path)
+		return asNotFound(refused, path)
 	case n.Dir():
-		return store.NewError(store.CodeNotFile, c.Path, v.Index)
+		return store.NewError(store.CodeNotFile, path, v.Index)
 	case !required.isEmpty() && !required.has(n.Modified()):
 		return store.NewError(store.CodeCompareFailed, "[If-Match != "+wire.Decimal(n.Modified())+"]", v.Index)
 	case !known.has(n.Modified()):
-		p.status, p.sent = http.StatusOK, h.sendValue(w, r, v, c.Path, n)
-	case c.Wait:
-		return h.waitForKey(w, r, c, a, v, n.Modified(), p.client)
+		q.status, q.sent = http.StatusOK, q.sendValue(q.w, q.r, v, path, n)
+	case waits:
+		return q.waitForKey(v, n.Modified())
 	default:
-		p.status = http.StatusNotModified
-		h.sendNotModified(w, v, n.Modified())
+		q.status = http.StatusNotModified
+		q.sendNotModified(q.w, v, n.Modified())
 	}
 	return nil
 }

@@ -41,25 +41,25 @@ type keyWait struct {
 
 // waitForKey answers once the key differs from what the client knows, which is what v shows. If it
 // returns an error, nothing has been answered yet.
-func (h *Handler) waitForKey(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, tag uint64, client *traffic.Client) error {
-	if err := parse.DiscardBody(w, r); err != nil {
+func (q *request) waitForKey(v *store.View, tag uint64) error {
+	if err := parse.DiscardBody(q.w, q.r); err != nil {
 		return err
 	}
-	k := &keyWait{Handler: h, permit: *permitFor(r, c, nil, v), client: client, tag: tag}
-	k.origin = int32(h.CORS.Find(r))
-	cost, err := h.gate.Budget.OpenWatch(pathMemory(k.targets()) + k.permit.memory())
+	k := &keyWait{Handler: q.Handler, permit: *q.permit(v), client: q.client, tag: tag}
+	k.origin = int32(q.CORS.Find(q.r))
+	cost, err := q.gate.Budget.OpenWatch(pathMemory(k.targets()) + k.permit.memory())
 	if err != nil {
-		return wire.OverBudget(w, budget.ErrWatchers, causeTooManyWatchers)
+		return wire.OverBudget(q.w, budget.ErrWatchers, causeTooManyWatchers)
 	}
 	k.cost = int32(cost)
-	client.Watching(1)
-	if parking := parkerOf(w); parking != nil {
-		k.startTimer(a, parking.Waker())
+	k.client.Watching(1)
+	if parking := parkerOf(q.w); parking != nil {
+		k.startTimer(q.added, parking.Waker())
 		parking.ParkUnanswered(k.answerParked, k.close)
 		return nil
 	}
 	defer k.close()
-	k.waitAndAnswer(w, r, a)
+	k.waitAndAnswer(q.w, q.r, q.added)
 	return nil
 }
 
@@ -82,7 +82,7 @@ func (k *keyWait) waitAndAnswer(w http.ResponseWriter, r *http.Request, a *addit
 }
 
 func (k *keyWait) startTimer(a *additions, wake func()) {
-	if a != nil && a.ends {
+	if a.ends {
 		k.timer = time.AfterFunc(a.timeout, func() {
 			k.expired.Store(true)
 			wake()

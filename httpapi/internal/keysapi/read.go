@@ -11,25 +11,26 @@ import (
 
 // read answers a GET or HEAD from a View: docs/dev/spec/keys.md, section 6. Headers and body come from the
 // same View, so a watch from X-Etcd-Index+1 on misses nothing.
-func (h *Handler) read(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, p *progress) error {
-	n, refused := p.lookup(v, c.Path)
+func (q *request) read(v *store.View) error {
+	c, a, w := &q.cmd, q.added, q.w
+	n, refused := q.lookup(v)
 	v.CountGet(c.Recursive, refused == nil)
 	if refused != nil {
 		return refused
 	}
-	tag, err := h.tagOf(r, c, a, v, n)
+	tag, err := q.tagOf(v, n)
 	if err != nil {
-		h.gate.RecordRefusal(r, p.client, c, err)
+		q.gate.RecordRefusal(q.r, q.client, c, err)
 		return err
 	}
-	h.setHeaders(w, v.Index, v)
-	if unchanged(w, r, n, tag) {
-		p.status = http.StatusNotModified
-		w.WriteHeader(p.status)
+	q.setHeaders(w, v.Index, v)
+	if unchanged(w, q.r, n, tag) {
+		q.status = http.StatusNotModified
+		w.WriteHeader(q.status)
 		return nil
 	}
 	if isLong(n) {
-		long, end, err := h.beginLong(w, r, c, a, v, p.user())
+		long, end, err := q.beginLong(v, n)
 		if err != nil {
 			return err
 		}
@@ -38,48 +39,63 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, c *store.Command,
 	}
 	enc := newEncoder(w)
 	defer enc.free()
-	enc.head = c.Method == http.MethodHead
+	enc.head, enc.exact, enc.tag = c.Method == http.MethodHead, a.exact, tag
 	if n.Dir() || n.Expiration() != 0 {
-		enc.now = h.agreedNow()
+		enc.now = q.agreedNow()
 	}
 	key := wire.ClientKey(c.Path)
-	if a != nil {
-		enc.exact, enc.tag = a.exact, tag
-		switch {
-		case a.self == nil:
-		case a.self.asked == "": // the budget has treated this request as a read of all keys
-			n, enc.mapped = a.self.root(v)
-		default:
-			key = wire.ClientKey(a.self.shown(c.Path))
-		}
+	switch {
+	case a.self == nil:
+	case a.self.asked == "": // the budget has treated this request as a read of all keys
+		n, enc.mapped = a.self.root(v)
+	default:
+		key = wire.ClientKey(a.self.shown(c.Path))
 	}
 	enc.raw(`{"action":"get","node":{`)
 	enc.topNode(n, key, c.Recursive, a)
 	enc.raw("}\n")
 	enc.end()
-	p.status, p.sent = enc.status, enc.sent
+	q.status, q.sent = enc.status, enc.sent
 	return nil
 }
 
-// lookup is v.Lookup, unless an earlier step has found the node.
-func (p *progress) lookup(v *store.View, path string) (*store.Node, *store.Error) {
-	if p.found != nil {
-		return p.found, nil
+func (q *request) readWithQuorum() error {
+	v, err := q.quorumView()
+	if err != nil {
+		return err
 	}
-	return v.Lookup(path)
+	return q.read(v)
+}
+
+// quorumView returns a View that has every write which was acknowledged before the call, if the
+// client may still read by that View.
+func (q *request) quorumView() (*store.View, error) {
+	if err := q.server.ReadBarrier(wire.DetachedContext(q.r)); err != nil {
+		return nil, err
+	}
+	v, _, err := q.authorize(anyPassword)
+	q.executed = q.Now().Sub(q.started)
+	return v, err
+}
+
+// lookup finds the request's key in v, unless mustWait has found the key there.
+func (q *request) lookup(v *store.View) (*store.Node, *store.Error) {
+	if q.found != nil {
+		return q.found, nil
+	}
+	return v.Lookup(q.cmd.Path)
 }
 
 // isLong reports whether the answer with a node has to be charged to the budget.
 func isLong(n *store.Node) bool { return memoryOf(n) > wire.ChunkSize }
 
-// beginLong returns the writer for a read of a large node of the member's own tree.
-func (h *Handler) beginLong(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, v *store.View, user string) (_ http.ResponseWriter, end func(), err error) {
-	n, _ := v.Lookup(c.Path)
-	w, release := h.gate.Pin(w, r, v, c.Path, memoryOf(n))
-	if !searches(c, a, n) {
+// beginLong returns the writer for a read of the large node n, which the member's own View v has.
+func (q *request) beginLong(v *store.View, n *store.Node) (_ http.ResponseWriter, end func(), err error) {
+	w, release := q.gate.Pin(q.w, q.r, v, q.cmd.Path, memoryOf(n))
+	if !q.searches(n) {
 		return w, release, nil
 	}
-	leave, err := h.gate.Enter(r, access.Search, user)
+	leave, err := q.gate.Enter(q.r, access.Search, q.user())
 	if err != nil {
 		release()
 		return nil, nil, err
@@ -90,11 +106,11 @@ func (h *Handler) beginLong(w http.ResponseWriter, r *http.Request, c *store.Com
 	}, nil
 }
 
-// topNode appends the node that a GET has asked for, after its opening brace. a may be nil.
+// topNode appends the node that a GET has asked for, after its opening brace.
 func (e *encoder) topNode(n *store.Node, key string, recursive bool, a *additions) {
 	e.beginAt(key)
 	switch {
-	case a == nil || !a.shaped():
+	case !a.shaped():
 		if key != "" {
 			e.key()
 			e.raw(",")
@@ -155,12 +171,13 @@ func (e *encoder) children(n *store.Node, recursive bool) {
 
 // searches reports whether a read walks much of the tree without sending it. Other reads go at the
 // pace of their clients, and end at the first write after those have left.
-func searches(c *store.Command, a *additions, n *store.Node) bool {
-	if a != nil && a.findValue != "" && memoryOf(n) > shortSearchBytes {
+func (q *request) searches(n *store.Node) bool {
+	if q.added.findValue != "" && memoryOf(n) > shortSearchBytes {
 		return true
 	}
-	silent := c.Method == http.MethodHead || a != nil && a.search.asked()
-	return silent && (n.Len() > shortSearchNodes || c.Recursive && n.Below().Nodes > shortSearchNodes)
+	silent := q.cmd.Method == http.MethodHead || q.added.search.asked()
+	large := n.Len() > shortSearchNodes || (q.cmd.Recursive && n.Below().Nodes > shortSearchNodes)
+	return silent && large
 }
 
 // memoryOf is about how many bytes a node keeps in memory, with all that is below it.

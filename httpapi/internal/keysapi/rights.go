@@ -18,25 +18,33 @@ import (
 // errOnlyHiddenDenied refuses a read that would be allowed without hidden=true.
 var errOnlyHiddenDenied = fmt.Errorf("%w", auth.ErrDenied)
 
-// authorizeKey checks that a client may do what it asks for on the keys API. It returns the View by
-// which that was decided, and a read has to be answered from that View: in a newer one the client
-// may have lost its rights. user is the one whose password was right, if one was checked.
-func (h *Handler) authorizeKey(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, mayWait bool) (v *store.View, user string, err error) {
-	v, err = h.gate.Authorize(access.WithV2, func(v *store.View, now access.State) error {
+// passwordCheck says which passwords authorize accepts.
+type passwordCheck bool
+
+const (
+	rememberedPassword passwordCheck = false // never waits, and returns auth.ErrUnverified for other passwords
+	anyPassword        passwordCheck = true  // may wait for bcrypt
+)
+
+// authorize checks that the client may do what it asks for. It returns the View by which that was
+// decided, and a read has to be answered from that View: in a newer View the client may have lost its
+// rights. user is the name whose password was right, if a password was checked.
+func (q *request) authorize(passwords passwordCheck) (v *store.View, user string, err error) {
+	v, err = q.gate.Authorize(access.WithV2, func(v *store.View, now access.State) error {
 		user = ""
 		if !now.Any() {
 			return nil
 		}
-		asked := claimOf(gate.CredentialsOn(w, r), r, c, a)
-		asked.who.NoWait = !mayWait
-		err := asked.check(wire.DetachedContext(r), h.gate.Guard, v, now)
-		if a != nil && a.hidden && errors.Is(err, auth.ErrDenied) {
+		ctx, asked := wire.DetachedContext(q.r), q.claim(gate.CredentialsOn(q.w, q.r))
+		asked.who.NoWait = passwords == rememberedPassword
+		err := asked.check(ctx, q.gate.Guard, v, now)
+		if q.added.hidden && errors.Is(err, auth.ErrDenied) {
 			asked.forRoot, asked.who.NoWait = false, true // a wrong password is not checked twice
-			if asked.check(wire.DetachedContext(r), h.gate.Guard, v, now) == nil {
+			if asked.check(ctx, q.gate.Guard, v, now) == nil {
 				return errOnlyHiddenDenied
 			}
 		}
-		if err == nil && (now.V2 || len(asked.targets) == 0 && now.ClassOfPath(wire.ClientKey(asked.path), asked.subtree) == access.Shared) {
+		if err == nil && asked.provesUser(now) {
 			user = asked.who.User
 		}
 		return err
@@ -54,17 +62,34 @@ type claim struct {
 	targets []eventhistory.Target
 }
 
-func claimOf(who auth.Credentials, r *http.Request, c *store.Command, a *additions) claim {
-	key, _ := wire.KeyAsSent(r.URL.Path)
+// claim returns what a client needs the right to, for this request.
+func (q *request) claim(who auth.Credentials) claim {
+	key, _ := wire.KeyAsSent(q.r.URL.Path)
+	c := claimOf(who, key, &q.cmd, q.kind == kindWrite)
+	c.targets = q.narrowedTo()
+	c.forRoot = c.forRoot || q.added.hidden
+	return c
+}
+
+// claimOf returns the claim of a command without additions.
+func claimOf(who auth.Credentials, keyAsSent string, c *store.Command, writes bool) claim {
 	return claim{
 		who:  who,
-		want: auth.Want{Key: key, Write: !wire.IsRead(r), Recursive: c.Recursive},
-		path: c.Path, targets: a.targets(),
+		want: auth.Want{Key: keyAsSent, Write: writes, Recursive: c.Recursive},
+		path: c.Path,
 		// A PUT can give a directory a TTL, which removes all that is below it.
-		subtree: c.Recursive || r.Method == http.MethodPut || r.Method == http.MethodDelete,
+		subtree: c.Recursive || c.Method == http.MethodPut || c.Method == http.MethodDelete,
 		// What is mapped below selfPrefix can be read without a password.
-		forRoot: !wire.IsRead(r) && withinPath(c.Path, selfPrefix) || a != nil && a.hidden,
+		forRoot: writes && withinPath(c.Path, selfPrefix),
 	}
+}
+
+// provesUser reports whether a successful check has verified the client's password.
+func (c *claim) provesUser(now access.State) bool {
+	if now.V2 {
+		return true
+	}
+	return len(c.targets) == 0 && now.ClassOfPath(wire.ClientKey(c.path), c.subtree) == access.Shared
 }
 
 func (c *claim) check(ctx context.Context, guard *access.Guard, v *store.View, now access.State) error {
@@ -92,9 +117,9 @@ type permit struct {
 	at uint64 // the log index of the state that admitted it last
 }
 
-// permitFor keeps nothing of the request's own memory.
-func permitFor(r *http.Request, c *store.Command, a *additions, admitted *store.View) *permit {
-	p := &permit{claimOf(gate.CredentialsOf(r), r, c, a), admitted.RaftIndex}
+// permit returns the permit of a watch or a wait. It keeps nothing of the request's own memory.
+func (q *request) permit(admitted *store.View) *permit {
+	p := &permit{q.claim(gate.CredentialsOf(q.r)), admitted.RaftIndex}
 	p.want.Key = strings.Clone(p.want.Key)
 	p.who.NoWait = true // a password that is not remembered ends the watch
 	return p

@@ -13,7 +13,6 @@ import (
 
 	"pando/auth"
 	"pando/eventhistory"
-	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/store"
 	"pando/tree"
@@ -36,64 +35,58 @@ type self struct {
 
 // ServeSelf answers as the keys API does for the keys that are mapped to the client's address. Keys begin with the NAME there.
 func (h *Handler) ServeSelf(w http.ResponseWriter, r *http.Request) {
-	p := progress{started: h.Now(), client: h.gate.Count(r, "")}
-	if err := h.answerSelf(w, r, &p); err != nil {
-		h.gate.RecordRefusal(r, p.client, nil, err)
+	q := h.newRequest(w, r, selfRoute)
+	q.client = h.gate.Count(r, "")
+	if err := q.answerSelf(); err != nil {
+		h.gate.RecordRefusal(r, q.client, nil, err)
 		h.fail(w, r, err)
 	}
-	p.client.Transferred(requestBytes(r) + int(p.sent))
+	q.client.Transferred(requestBytes(r) + int(q.sent))
 }
 
-func (h *Handler) answerSelf(w http.ResponseWriter, r *http.Request, p *progress) error {
-	asked := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, selfRoute), "/")
-	c, refused := parse.Command(r.Method, asked, r.URL.RawQuery, &parse.Form{}, p.started)
-	if refused != nil {
-		return refused
-	}
-	a, refused := additionsOf(r, &c)
-	if refused != nil {
-		return refused
-	}
-	if err := h.server.WaitReady(wire.DetachedContext(r)); err != nil {
+func (q *request) answerSelf() error {
+	asked := strings.TrimSuffix(strings.TrimPrefix(q.r.URL.Path, selfRoute), "/")
+	if err := q.parse(asked); err != nil {
 		return err
 	}
-	if c.Quorum {
-		if err := h.server.ReadBarrier(wire.DetachedContext(r)); err != nil {
+	if err := q.server.WaitReady(wire.DetachedContext(q.r)); err != nil {
+		return err
+	}
+	if q.cmd.Quorum {
+		if err := q.server.ReadBarrier(wire.DetachedContext(q.r)); err != nil {
 			return err
 		}
 	}
-	v := h.server.View()
-	who := whoIs(v, originOf(r, h.TrustedProxies))
+	v, c := q.server.View(), &q.cmd
+	who := whoIs(v, originOf(q.r, q.TrustedProxies))
 	name, below, _ := strings.Cut(strings.TrimPrefix(asked, "/"), "/")
 	if _, mapped := who.names[name]; name != "" && !mapped {
 		return store.NewError(store.CodeKeyNotFound, wire.KeysPrefix+"/"+name, v.Index)
 	}
 	who.asked = name
-	asText := prefersText(r)
+	asText := prefersText(q.r)
 	// An address is no login, so it gives no right to shared keys that v3 protects.
-	if now := h.gate.Guard.At(v); name == "" {
+	if now := q.gate.Guard.At(v); name == "" {
 		maps.DeleteFunc(who.names, func(_, key string) bool { return now.HidesFromV2(key, true) })
 	} else if now.HidesFromV2(path.Join(who.names[name], below), c.Recursive || asText) {
 		return auth.ErrDenied
 	}
-	if a == nil {
-		a = &additions{}
-	}
-	a.hidden, a.only, a.self = false, nil, who
+	q.added = q.added.own()
+	q.added.hidden, q.added.tag, q.added.self = false, false, who
 	switch {
-	case c.Wait:
-		a.only = who.targets(name, below, c.Recursive)
+	case q.kind == kindWatch:
+		q.added.only = who.targets(name, below, c.Recursive)
 		// The watcher must see each change of the mapping after v, whatever index the client asks for.
 		who.from = cmp.Or(c.Since, v.Index+1)
 		c.Since = min(who.from, v.Index+1)
-		return h.watch(w, r, &c, a, nil, p.client)
+		return q.watch(nil)
 	case asText:
-		pinned, release := h.gate.Pin(w, r, v, "/", memoryOf(v.Root()))
+		pinned, release := q.gate.Pin(q.w, q.r, v, "/", memoryOf(v.Root()))
 		defer release()
-		return h.tellSelf(pinned, v, who, name, below)
+		return q.tellSelf(pinned, v, who, below)
 	}
 	c.Path = path.Join(wire.KeysPrefix, who.names[name], below)
-	err := h.read(w, r, &c, a, v, p)
+	err := q.read(v)
 	if missing, ok := err.(*store.Error); ok {
 		return store.NewError(missing.Code, who.shown(missing.Cause), missing.Index)
 	}
@@ -273,9 +266,9 @@ func (s *self) root(v *store.View) (*store.Node, standIns) {
 }
 
 // tellSelf answers with a line for each key, KEY<TAB>VALUE, for shell scripts.
-func (h *Handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, name, below string) error {
+func (h *Handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, below string) error {
 	names, nodes := who.sorted(v)
-	if name != "" {
+	if name := who.asked; name != "" {
 		i := slices.Index(names, name)
 		reached := -1
 		if i >= 0 {

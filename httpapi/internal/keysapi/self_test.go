@@ -55,6 +55,7 @@ func TestSelf(t *testing.T) {
 		{"10.0.0.1", "/v2/self/host/../../keys/motd", `Moved Permanently`},
 		{"10.0.0.1", "/v2/self/%2Fweb", `Moved Permanently`},
 		{"10.0.0.1", "/v2/self/host?recursive=maybe", `"errorCode":209`},
+		{"10.0.0.1", "/v2/self/host?limit=many", `"errorCode":209`},
 	} {
 		if got := withoutIndexes(ask(g, c.from, c.target).Body.String()); !strings.Contains(got, c.want) {
 			t.Errorf("%s asks for %s: %s\nwant %s", c.from, c.target, got, c.want)

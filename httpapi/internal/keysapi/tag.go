@@ -17,13 +17,13 @@ func (c *claim) forTag() *claim {
 }
 
 // tagOf returns the tag of a node that is read, if that is a directory and the client asks for it.
-func (h *Handler) tagOf(r *http.Request, c *store.Command, a *additions, v *store.View, n *store.Node) (string, error) {
-	if a == nil || !a.tag || a.self != nil || !n.Dir() {
+func (q *request) tagOf(v *store.View, n *store.Node) (string, error) {
+	if !q.added.tag || !n.Dir() {
 		return "", nil
 	}
-	if now := h.gate.Guard.At(v); now.Any() && !c.Recursive {
-		asked := claimOf(gate.CredentialsOf(r), r, c, a)
-		if err := asked.forTag().check(wire.DetachedContext(r), h.gate.Guard, v, now); err != nil {
+	if now := q.gate.Guard.At(v); now.Any() && !q.cmd.Recursive {
+		asked := q.claim(gate.CredentialsOf(q.r))
+		if err := asked.forTag().check(wire.DetachedContext(q.r), q.gate.Guard, v, now); err != nil {
 			return "", err
 		}
 	}

@@ -31,6 +31,7 @@ type transaction struct {
 	r *http.Request
 
 	progress
+	ttl      ttlStart
 	exact    bool   // see additions
 	untagged []bool // the GETs whose client may not know a tag; nil without passwords
 	result   txn.Result
@@ -67,12 +68,12 @@ func (t *transaction) parse(f *parse.Form) error {
 	if err != nil {
 		return err
 	}
-	a, refused := additionsOf(t.r, &store.Command{})
-	if refused != nil {
-		return refused
+	a, err := additionsIn(t.r.URL.RawQuery)
+	if err != nil {
+		return err
 	}
 	now := h.Now()
-	t.exact, t.read = a != nil && a.exact, now.Sub(t.started)
+	t.exact, t.parsed = a.exact, now.Sub(t.started)
 	t.ttl.at, t.ttl.agreed = h.Clock.At(now)
 	if t.Transaction, err = parse.Txn(text, h.server.(txn.Transactor).MaxTxnOps(), t.ttl.at); err != nil {
 		return err
@@ -143,13 +144,19 @@ func (t *transaction) readOnly(ctx context.Context) (txn.Result, error) {
 	return t.Ops.Apply(v.Scratch()), nil
 }
 
-// asRequest returns the request of the keys API that an operation stands for, as far as rights go.
+// keyAsSent returns the key of an operation as roles match it.
+func (t *transaction) keyAsSent(i int) string {
+	key := wire.ClientKey(t.Ops[i].Path)
+	if t.Slashes[i] {
+		key += "/"
+	}
+	return key
+}
+
+// asRequest returns the request of the keys API that an operation stands for, for the record of a refusal.
 func (t *transaction) asRequest(i int) *http.Request {
 	r := *t.r
-	r.Method, r.URL = t.Ops[i].Method, &url.URL{Path: wire.KeysRoute + wire.ClientKey(t.Ops[i].Path)}
-	if t.Slashes[i] {
-		r.URL.Path += "/"
-	}
+	r.Method, r.URL = t.Ops[i].Method, &url.URL{Path: wire.KeysRoute + t.keyAsSent(i)}
 	return &r
 }
 
@@ -177,7 +184,7 @@ func (t *transaction) checkRights(v *store.View, now access.State) (user string,
 	t.untagged = make([]bool, len(t.Ops))
 	for i := range t.Ops {
 		op := &t.Ops[i]
-		asked := claimOf(who, t.asRequest(i), &op.Command, nil)
+		asked := claimOf(who, t.keyAsSent(i), &op.Command, op.Writes())
 		if err = asked.check(ctx, guard, v, now); err == nil && (op.PrevTag != "" || !op.Writes()) {
 			err = asked.forTag().check(ctx, guard, v, now)
 			// A wrong password is refused, or one request could have it checked for each operation.
@@ -188,7 +195,7 @@ func (t *transaction) checkRights(v *store.View, now access.State) (user string,
 		if err != nil {
 			return "", &parse.OpError{Err: err, Op: i}
 		}
-		if now.V2 || now.ClassOfPath(wire.ClientKey(op.Path), asked.subtree) == access.Shared {
+		if asked.provesUser(now) {
 			user = who.User
 		}
 	}
@@ -230,7 +237,7 @@ func (t *transaction) answer(w http.ResponseWriter) {
 			}
 			e.raw(`{"action":"get","node":{`)
 			e.beginAt(wire.ClientKey(t.Ops[i].Path))
-			e.shapedNode(a.Node, -1, &additions{}, false)
+			e.shapedNode(a.Node, -1, noAdditions, false)
 		}
 		e.raw("}")
 	}

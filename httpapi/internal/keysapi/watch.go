@@ -50,23 +50,24 @@ func newWaker() (wake func(), woken <-chan struct{}) {
 // watch answers with the next event, or with one after the other: docs/dev/spec/keys.md, section 15. The
 // headers go out at once: they tell the client that no event from now on is missed. A watch without a
 // permit is one of /v2/self.
-func (h *Handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command, a *additions, allowed *permit, client *traffic.Client) error {
+func (q *request) watch(allowed *permit) error {
+	w, r, c, a := q.w, q.r, &q.cmd, q.added
 	if err := parse.DiscardBody(w, r); err != nil {
 		return err
 	}
-	led := h.ledFor(a)
+	led := q.ledFor(a)
 	if led.Err() != nil {
 		return refuseWithoutLeader(w, r, a)
 	}
-	targets := a.targets()
+	targets := q.narrowedTo()
 	if len(targets) == 0 {
 		targets = []eventhistory.Target{{Path: c.Path, Recursive: c.Recursive}}
 	}
-	cost, err := h.gate.Budget.OpenWatch(pathMemory(targets) + allowed.memory())
+	cost, err := q.gate.Budget.OpenWatch(pathMemory(targets) + allowed.memory())
 	if err != nil {
 		return wire.OverBudget(w, budget.ErrWatchers, causeTooManyWatchers)
 	}
-	response := &watchResponse{Handler: h, cost: cost, path: c.Path, stream: c.Stream, permit: allowed, client: client}
+	response := &watchResponse{Handler: q.Handler, cost: cost, path: c.Path, stream: c.Stream, permit: allowed, client: q.client}
 	parking := parkerOf(w)
 	var wake func()
 	var woken <-chan struct{}
@@ -75,25 +76,25 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, c *store.Command
 	} else {
 		wake, woken = newWaker()
 	}
-	if a != nil {
+	if a.given() {
 		response.marks = newBookmarks(led, a, wake)
 	}
 	stream := c.Stream || response.marks.filters() // an event that is left out must not end the watch
-	if err = h.closedHistory(targets, c.Since); err == nil {
-		response.watcher, err = h.server.Watch(targets, stream, c.Since, wake)
+	if err = q.closedHistory(targets, c.Since); err == nil {
+		response.watcher, err = q.server.Watch(targets, stream, c.Since, wake)
 	}
 	if cleared := response.marks.goesOnAfter(err); cleared != nil {
-		response.watcher, err = h.server.Watch(targets, stream, cleared.Index+1, wake)
+		response.watcher, err = q.server.Watch(targets, stream, cleared.Index+1, wake)
 	}
 	if err != nil {
 		response.marks.stop()
-		h.gate.Budget.CloseWatch(response.cost)
+		q.gate.Budget.CloseWatch(response.cost)
 		return err
 	}
-	client.Watching(1)
-	h.setHeaders(w, response.watcher.StartIndex(), h.server.View())
+	q.client.Watching(1)
+	q.setHeaders(w, response.watcher.StartIndex(), q.server.View())
 	response.marks.setHeaders(w)
-	if c.Stream || a != nil {
+	if c.Stream || a.given() {
 		framing.Unbuffered(w.Header())
 	}
 	w.WriteHeader(http.StatusOK)

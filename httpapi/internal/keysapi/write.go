@@ -5,11 +5,9 @@ import (
 	"net/http"
 
 	"pando/eventhistory"
-	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
-	"pando/internal/history/traffic"
 	"pando/store"
 )
 
@@ -17,60 +15,89 @@ import (
 // handlers return.
 const maxHeld = 4 << 10
 
-// write sends a command through the log and answers with its event.
-func (h *Handler) write(w http.ResponseWriter, r *http.Request, c *store.Command, f *parse.Form, p *progress) error {
-	held, ok := w.(ability.HoldingWriter)
-	if ok && (!held.MayWait() || (h.server.Crowded() && held.OnlyWrites() && r.ContentLength <= maxHeld && !h.gate.CutOff())) {
-		return h.writeLater(held, r, c, p)
+// write sends the command through the log, and responds with its event.
+func (q *request) write(admitted *store.View) error {
+	if err := q.completeCommand(admitted); err != nil {
+		return err
 	}
-	ctx, done := h.gate.WriteContext(w, r)
-	t := &timingContext{Context: ctx} // Do fills in where the time went
-	result, err := h.server.Do(t, *c)
+	if w, ok := q.w.(ability.HoldingWriter); ok && q.isHeld(w) {
+		return q.writeLater(w)
+	}
+	ctx, done := q.gate.WriteContext(q.w, q.r)
+	timed := &timingContext{Context: ctx} // Do fills in where the time went
+	result, err := q.server.Do(timed, q.cmd)
 	done()
 	if errors.Is(err, access.ErrOutdated) {
-		result, err = h.writeAgain(r, *c)
+		result, err = q.writeAgain()
 	}
-	p.timing = t.timing
-	p.executed = h.Now().Sub(p.started)
-	if err != nil {
-		return err
-	}
-	if result.Err == nil {
-		f.Drop(c) // the response shows only values of the tree, which answerWrite pins
-	}
-	return h.answerWrite(w, &result, p)
+	q.timing, q.executed = timed.timing, q.Now().Sub(q.started)
+	return q.answerWrite(&result, err)
 }
 
-// writeAgain carries out a write that a change of the rules has overtaken, if the new ones allow it.
-func (h *Handler) writeAgain(r *http.Request, c store.Command) (store.Result, error) {
-	return h.server.Do(&access.Admission{Context: wire.DetachedContext(r), At: c.AsOf, Decide: func() error {
-		_, _, err := h.authorizeKey(nil, r, &c, nil, true)
-		client, _ := c.Caller.(*traffic.Client)
-		h.gate.RecordRefusal(r, client, &c, err)
-		return err
-	}}, c)
+// completeCommand adds to the command what parsing could not know: the conditions that depend on the
+// View, the agreed time, and who was admitted by which state.
+func (q *request) completeCommand(admitted *store.View) error {
+	c := &q.cmd
+	var refused *store.Error
+	q.conditional, refused = addConditions(q.r, c, admitted)
+	if refused != nil {
+		return refused
+	}
+	if q.isRaw() && updatesDirectory(c, admitted) {
+		return store.NewError(store.CodeNotFile, c.Path, admitted.Index)
+	}
+	c.AsOf, c.Caller = admitted.RaftIndex, q.client
+	if q.ttl.outdates(c) {
+		return q.restamp(q.w, q.r, q.ttl, c)
+	}
+	return nil
 }
 
-// answerWrite answers with the event of a command. If it returns an error, nothing has been answered yet.
-func (h *Handler) answerWrite(w http.ResponseWriter, result *store.Result, p *progress) error {
-	if result.Err != nil && p.conditional {
+// isHeld reports whether the write waits for the log without a goroutine. It must do so if its handler
+// may not wait. It also does so if many clients write at once.
+func (q *request) isHeld(w ability.HoldingWriter) bool {
+	if !w.MayWait() {
+		return true
+	}
+	shortWrites := w.OnlyWrites() && q.r.ContentLength <= maxHeld
+	return shortWrites && q.server.Crowded() && !q.gate.CutOff()
+}
+
+// writeAgain carries out a write that a change of the rules has overtaken, if the new rules allow it.
+func (q *request) writeAgain() (store.Result, error) {
+	again := *q // the closure would move q to the heap, for every request
+	again.w = nil
+	return q.server.Do(&access.Admission{Context: wire.DetachedContext(q.r), At: q.cmd.AsOf, Decide: func() error {
+		_, _, err := again.authorize(anyPassword)
+		again.gate.RecordRefusal(again.r, again.client, &again.cmd, err)
+		return err
+	}}, q.cmd)
+}
+
+// answerWrite responds with the outcome of a write, whether the write was held or has waited. If it
+// returns an error, nothing has been sent yet.
+func (q *request) answerWrite(result *store.Result, err error) error {
+	switch {
+	case err != nil:
+		return err
+	case result.Err != nil && q.conditional:
 		return asFailedCondition(result.Err)
-	}
-	if result.Err != nil {
+	case result.Err != nil:
 		return result.Err
 	}
-	if p.raw {
-		result.Event = rawResult(w.Header(), result.Event, p)
+	q.form.Drop(&q.cmd) // the response shows only values of the tree, which are pinned below
+	if q.isRaw() {
+		result.Event = q.rawResult(result.Event)
 	}
-	h.setHeaders(w, result.Event.Index(), h.server.View())
-	w, release := h.gate.PinValues(w, result.Event.Size())
+	q.setHeaders(q.w, result.Event.Index(), q.server.View())
+	w, release := q.gate.PinValues(q.w, result.Event.Size())
 	defer release()
 	enc := newEncoder(w)
 	defer enc.free()
 	enc.status = statusOf(result.Event)
 	enc.event(result.Event)
 	enc.end()
-	p.status, p.sent = enc.status, enc.sent
+	q.status, q.sent = enc.status, enc.sent
 	return nil
 }
 
