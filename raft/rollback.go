@@ -66,10 +66,23 @@ func (g *logChecks) checkHeartbeat(m *raftpb.Message) bool {
 		g.unfit = fmt.Errorf("%w (the leader knows of entry %d, the last one here is %d)", ErrLogTooShort, m.GetCommit(), last)
 		return false
 	}
-	if g.appliedTerm == m.GetTerm() {
+	if g.rollbackCheck != nil && g.hasCaughtUp(m.GetFrom(), m.GetTerm()) {
 		g.rollbackCheck = nil
 	}
 	return true
+}
+
+// hasCaughtUp reports whether this log has all that a leader has reported of its own log. A heartbeat
+// alone does not show that: the leader may yet count an acknowledgement from before the rollback.
+func (g *logChecks) hasCaughtUp(leader, term uint64) bool {
+	if g.appliedTerm != term {
+		return false
+	}
+	if !g.compat.isPando(leader) { // etcd reports nothing
+		return true
+	}
+	end, reported := g.rollbackCheck.ends[leader]
+	return reported && end.compare(g.storage.end()) <= 0
 }
 
 // checkAppend reports whether a leader's entries agree with those that are committed here. They always

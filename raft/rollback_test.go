@@ -230,3 +230,45 @@ func (c *checker) withoutLastCommand() checker {
 	}
 	return earlier
 }
+
+// The leader can count an acknowledgement after its sender was rolled back. So a heartbeat from before
+// that moment does not show that the member has all that it has acknowledged.
+func TestEarlyHeartbeatDoesNotEndTheRollbackCheck(t *testing.T) {
+	s, lead, heir := calmCluster(t, func(p *simPlan) { p.cautious = true })
+	lagging, image, before := s.members[heir.id%3], copyOf(heir.disk), heir.node.loop.storage.end()
+	s.net.drops = func(m *raftpb.Message) bool {
+		if m.GetTo() == lagging.id {
+			return m.GetType() == raftpb.MsgApp
+		}
+		return m.GetType() == raftpb.MsgHeartbeat
+	}
+	lead.writesWithin(time.Second)
+	heir.crash(false)
+	newRepairs(s).install(heir, image)
+	heir.start()
+	s.pass(200 * time.Millisecond)
+	heir.deliver(&raftpb.Message{
+		Type: raftpb.MsgHeartbeat.Enum(), From: &lead.id, To: &heir.id, Term: &before.term, Commit: &before.index,
+		RejectHint: new(takesRestricted),
+	})
+	lead.ask(func() { lead.node.loop.handover.transferTo(heir.id) })
+	s.pass(100 * time.Millisecond)
+	if !lead.leads() || s.check.violation != "" {
+		t.Errorf("%s\n%s", s.check.violation, s.describeMembers())
+	}
+}
+
+// An ordinary restart under load ends the check within a few heartbeats, so the next election does
+// not wait for the log of a leader that has died.
+func TestRollbackCheckEndsSoonUnderLoad(t *testing.T) {
+	s, lead, restarted := calmCluster(t, func(p *simPlan) { p.cautious = true })
+	restarted.crash(false)
+	lead.writesWithin(time.Second)
+	restarted.start()
+	for began := s.now; s.now-began < 3*restarted.node.cfg.Heartbeat; {
+		lead.writesWithin(time.Second)
+	}
+	if restarted.node.loop.logChecks.rollbackCheck != nil {
+		t.Errorf("the member still doubts its log\n%s", s.describeMembers())
+	}
+}
