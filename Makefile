@@ -67,7 +67,7 @@ release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
 .PHONY: tested-binary
 ifndef PANDO_TEST_BINARY
 TESTED := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/pando-test/checkouts$(CURDIR)/pando
-test test-race test-ci-suites test-long test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
+test test-race test-ci-suites test-long test-last-release test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
 tested-binary:
 	@go build -ldflags=-w -o '$(TESTED)' .
 endif
@@ -90,7 +90,7 @@ test-race: tested-binary ## the product's packages with their long tests, under 
 
 # The earlier releases and the server with faults are built before any cluster starts.
 BUILD_BINARIES = go test -count=1 -vet=off -timeout $(TIMEOUT) ./test/harness/binaries
-.PHONY: test-ci-suites test-long test-release test-all
+.PHONY: test-ci-suites test-long test-last-release test-release test-all
 test-ci-suites: tested-binary ## the long suites that .ci/suites lists
 	@$(BUILD_BINARIES) -tags long
 	@$(TEST) -tags long -p 3 $(shell sed 's/#.*//' .ci/suites)
@@ -98,10 +98,13 @@ test-long: tested-binary ## every long suite, life and earlier release; says wha
 	-@test/harness/install/install.sh
 	@$(BUILD_BINARIES) -tags long,full
 	@$(LONG) -p 3 $(filter-out $(RELEASE_SUITES:%=pando/test/program/%),$(call with-tests,-tags long ./test/... ./...))
+test-last-release: tested-binary ## the last release's own tests of the binary (or only its SUITES), against this binary
+	-@test/harness/install/install.sh
+	@test/harness/lastrelease.sh $(SUITES)
 test-release: ## the packages, also on real machines, the builds for other systems, the image and the chart; needs root
 	@test/harness/steps.sh $(RELEASE_SUITES:%=test-%)
-test-all: ## all that CI runs, and test-long, test-release and test-mutants
-	@test/harness/steps.sh test-long lint test-race test-simulation $(RELEASE_SUITES:%=test-%) test-mutants
+test-all: ## all that CI runs, and test-long, test-last-release, test-release and test-mutants
+	@test/harness/steps.sh test-long test-last-release lint test-race test-simulation $(RELEASE_SUITES:%=test-%) test-mutants
 
 # With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
 .PHONY: lint lint-js
