@@ -14,6 +14,7 @@ import (
 
 func promtool(t *testing.T, args ...string) {
 	t.Helper()
+	need.Full(t) // CI does not install Prometheus
 	need.Test(t, need.Program("promtool"))
 	if out, err := exec.Command("promtool", args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
