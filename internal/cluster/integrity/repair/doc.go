@@ -1,6 +1,8 @@
 // Package repair replaces a member that is damaged, emptied, rolled back or quarantined.
 //
 //  1. Package bootstrap says that the member needs a repair. An Applicant asks the leader until it agrees.
+//     A member with damaged files has stopped by then. A quarantined member keeps voting until the
+//     leader has removed it at its own request, and then stops and asks a second time.
 //  2. The leader's Service logs a vacancy, removes the old ID, and adds a new one as a learner.
 //  3. The Journal notes the new ID, and the old files move to member.damaged.
 //  4. The member starts as any joiner does. When it has caught up, its SelfRepair ends the repair.
