@@ -169,23 +169,29 @@ type turn struct {
 	bench   *Bench
 	subject Subject
 	kept    figures // what the sample has if the turn fails later on
+	failed  string  // why the turn has ended early
 }
 
-// inTurns gives each subject a turn in each round. The order changes from round to round, because who comes second finds
-// another machine: warmer, with a fuller disk cache.
+// inTurns gives each subject a turn in each round.
 func (b *Bench) inTurns(ctx context.Context, measure string, at, rounds int, take func(t *turn) figures) {
 	for round := range rounds {
 		b.round(ctx, measure, at, round, take)
 	}
 }
 
-// round is one turn of each subject.
-func (b *Bench) round(ctx context.Context, measure string, at, round int, take func(t *turn) figures) {
+// order returns the subjects of a round. Their order changes from round to round, because the second subject finds
+// another machine: warmer, with a fuller disk cache.
+func (b *Bench) order(round int) []Subject {
 	order := slices.Clone(b.Subjects)
 	if round%2 == 1 {
 		slices.Reverse(order)
 	}
-	for _, s := range order {
+	return order
+}
+
+// round is one turn of each subject.
+func (b *Bench) round(ctx context.Context, measure string, at, round int, take func(t *turn) figures) {
+	for _, s := range b.order(round) {
 		if ctx.Err() != nil {
 			return
 		}
@@ -195,19 +201,41 @@ func (b *Bench) round(ctx context.Context, measure string, at, round int, take f
 
 // turn has one subject measured, and takes the sample.
 func (b *Bench) turn(ctx context.Context, s Subject, sample record.Sample, take func(t *turn) figures) {
-	t := &turn{owner: &owner{dir: b.Dir}, ctx: ctx, bench: b, subject: s}
+	t := b.newTurn(ctx, s)
 	defer t.close()
-	sample.Subject = s.Name
-	sample.Failed = attempt(func() { t.kept = take(t) })
+	t.try(func() { t.kept = take(t) })
+	t.report(sample)
+}
+
+// newTurn begins a turn, which the caller closes.
+func (b *Bench) newTurn(ctx context.Context, s Subject) *turn {
+	return &turn{owner: &owner{dir: b.Dir}, ctx: ctx, bench: b, subject: s}
+}
+
+// try runs a part of the turn, unless an earlier part has failed. A failure ends the turn's servers at once,
+// so that they cannot disturb other subjects.
+func (t *turn) try(part func()) {
+	if t.failed != "" || t.ctx.Err() != nil {
+		return
+	}
+	t.failed = attempt(part)
+	if t.failed != "" {
+		t.close()
+	}
+}
+
+// report takes the turn's sample, unless the run was interrupted.
+func (t *turn) report(sample record.Sample) {
+	if t.ctx.Err() != nil {
+		return
+	}
+	sample.Subject, sample.Failed = t.subject.Name, t.failed
 	sample.Values, sample.Curves = t.kept.values, t.kept.curves
-	if ctx.Err() != nil {
-		return
-	}
 	if sample.Failed != "" {
-		b.fail(sample)
+		t.bench.fail(sample)
 		return
 	}
-	b.Take(sample)
+	t.bench.Take(sample)
 }
 
 // fail takes a sample that is a failure, and says so at once.

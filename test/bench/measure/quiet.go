@@ -11,11 +11,19 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/bench/record"
 	"pando/test/harness/server/content"
 )
 
-// quietPause lets a cluster fall idle before each timed step.
-const quietPause = 4 * time.Millisecond
+const (
+	// quietPause lets a cluster fall idle before each timed step.
+	quietPause = 4 * time.Millisecond
+	// quietBurst is how long one subject is measured before the next. The machine's speed changes within
+	// seconds, so only short bursts meet all subjects with the same noise.
+	quietBurst = 50 * time.Millisecond
+	// lastingTTL keeps a key alive while another subject hangs until its request times out.
+	lastingTTL = "&ttl=3600"
+)
 
 // quietCluster is three members with no other client.
 type quietCluster struct {
@@ -23,14 +31,17 @@ type quietCluster struct {
 	leader, follower *caller
 	leaderURL        string
 	followerURL      string
+	step             func()          // of the current load
 	took             []time.Duration // by the steps of the current load
 }
 
-// quietLoads return a step, which is repeated. Each step calls timed once.
-var quietLoads = []struct {
+// quietLoad prepares a step, which is repeated. Each step calls timed once.
+type quietLoad struct {
 	name    string
 	prepare func(*quietCluster) (step func())
-}{
+}
+
+var quietLoads = []quietLoad{
 	{"curl-get", (*quietCluster).curlGet},
 	{"curl-swap", (*quietCluster).curlSwap},
 	{"poll", (*quietCluster).longPoll},
@@ -40,28 +51,65 @@ var quietLoads = []struct {
 	{"directory", (*quietCluster).certificates},
 }
 
-// quiet measures how long the only client of a cluster waits.
+// quiet measures how long the only client of a cluster waits. Each round has new clusters.
 func quiet(b *Bench, ctx context.Context, name string) {
-	b.inTurns(ctx, name, 0, b.Form.Rounds, func(t *turn) figures {
-		members := t.leaderFirst(t.startThree())
-		q := &quietCluster{turn: t, leaderURL: members[0].Endpoint, followerURL: members[1].Endpoint}
-		q.leader = newCaller(t.ctx, t.owner, q.leaderURL, nil, false)
-		q.follower = newCaller(t.ctx, t.owner, q.followerURL, nil, false)
-		t.kept = q.staleReads()
-		for _, l := range quietLoads {
-			t.kept = t.kept.with(q.repeat(l.prepare(q)).named(l.name))
-		}
-		return t.kept
-	})
+	for round := range b.Form.Rounds {
+		b.quietRound(ctx, record.Sample{Measure: name, Round: round}, (*quietCluster).begin, quietLoads)
+	}
 }
 
-// repeat repeats a step for the usual duration. The first step only opens the connections.
-func (q *quietCluster) repeat(step func()) figures {
-	step()
-	q.took = nil
-	for end := time.Now().Add(q.bench.Form.Duration); time.Now().Before(end); {
-		step()
+// quietRound runs the clusters of all subjects side by side, and lets them take turns at each load.
+// A subject that fails sits out the rest of the round.
+func (b *Bench) quietRound(ctx context.Context, sample record.Sample, begin func(*quietCluster), loads []quietLoad) {
+	var clusters []*quietCluster
+	for _, s := range b.order(sample.Round) {
+		q := &quietCluster{turn: b.newTurn(ctx, s)}
+		defer q.close()
+		clusters = append(clusters, q)
 	}
+	each := func(part func(*quietCluster)) {
+		for _, q := range clusters {
+			q.try(func() { part(q) })
+		}
+	}
+	each(begin)
+	for _, l := range loads {
+		each(func(q *quietCluster) { q.step, q.took = l.prepare(q), nil })
+		for spent := time.Duration(0); spent < b.Form.Duration; spent += quietBurst {
+			each((*quietCluster).burst)
+		}
+		each(func(q *quietCluster) { q.kept = q.kept.with(q.latencies().named(l.name)) })
+	}
+	for _, q := range clusters {
+		q.report(sample)
+	}
+}
+
+// begin starts the cluster, and counts its stale reads.
+func (q *quietCluster) begin() {
+	members := q.leaderFirst(q.startThree())
+	q.leaderURL, q.followerURL = members[0].Endpoint, members[1].Endpoint
+	q.leader = newCaller(q.ctx, q.owner, q.leaderURL, nil, false)
+	q.follower = newCaller(q.ctx, q.owner, q.followerURL, nil, false)
+	q.kept = q.staleReads()
+}
+
+// burst repeats the step for quietBurst, and at least once. One step before that does not count, because it
+// follows the other subjects' bursts instead of quietPause, and may have to open connections.
+func (q *quietCluster) burst() {
+	counted := len(q.took)
+	q.step()
+	q.took = q.took[:counted]
+
+	end := time.Now().Add(quietBurst)
+	q.step()
+	for time.Now().Before(end) {
+		q.step()
+	}
+}
+
+// latencies are the figures of the current load.
+func (q *quietCluster) latencies() figures {
 	slices.Sort(q.took)
 	at := func(percent int) float64 { return float64(q.took[len(q.took)*percent/100].Microseconds()) }
 	return figures{values: map[string]float64{"p50-us": at(50), "p99-us": at(99)}}
@@ -92,7 +140,7 @@ func (q *quietCluster) longValue() func() { return q.rereading(q.follower, formO
 func (q *quietCluster) curlSwap() func() {
 	c := q.curl()
 	q.check(c.request("PUT", "/leader", "value=a")())
-	return func() { q.timed(c.request("PUT", "/leader?prevValue=a", "value=a&ttl=30")) }
+	return func() { q.timed(c.request("PUT", "/leader?prevValue=a", "value=a"+lastingTTL)) }
 }
 
 func (q *quietCluster) certificates() func() {
@@ -121,18 +169,21 @@ func (q *quietCluster) longPoll() func() {
 
 // passLock times a lock from its release at the leader until a waiter at the follower holds it.
 func (q *quietCluster) passLock() func() {
-	acquire := q.follower.request("PUT", "/lock?prevExist=false", "value=a&ttl=30")
+	acquire := q.follower.request("PUT", "/lock?prevExist=false", "value=a"+lastingTTL)
 	q.check(acquire())
 	return func() { q.timed(q.leader.request("DELETE", "/lock?prevValue=a", ""), q.watch("/lock"), acquire) }
 }
 
 func (q *quietCluster) watchV3() func() {
-	ctx, cancel := context.WithTimeout(q.ctx, patience)
+	ctx, cancel := context.WithCancel(q.ctx)
 	q.Cleanup(cancel)
+	// Each wait has its own deadline, so that the time in which another subject hangs does not count.
+	defer time.AfterFunc(patience, cancel).Stop()
 	writer := content.Connect(q, q.leaderURL)
 	events := content.Connect(q, q.followerURL).Watch(ctx, "/watched", clientv3.WithCreatedNotify())
 	<-events
 	putAndAwait := func() error {
+		defer time.AfterFunc(patience, cancel).Stop()
 		if _, err := writer.Put(ctx, "/watched", memberRecord); err != nil {
 			return err
 		}
