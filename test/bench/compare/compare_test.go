@@ -77,7 +77,7 @@ func TestCompare(t *testing.T) {
 		if strings.HasPrefix(line, "| ") {
 			rows++
 			// So short a load may use less CPU than the kernel counts.
-			measurable := !strings.Contains(line, "CPU") && !strings.Contains(line, record.Etcd37)
+			measurable := !strings.Contains(line, "CPU") && !strings.Contains(line, "| 3.7 |")
 			if o.etcd != "" && measurable && strings.HasSuffix(line, " – |\n") {
 				t.Errorf("not measured: %s", line)
 			}

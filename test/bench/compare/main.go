@@ -132,7 +132,7 @@ func run(ctx context.Context, o options) error {
 }
 
 func (o options) write(r *record.Record) error {
-	if err := page.Write(r, o.out, measure.Names()); err != nil || o.readme == "" {
+	if err := page.Write(r, o.out); err != nil || o.readme == "" {
 		return err
 	}
 	return page.WriteHeadlines(r, o.readme)

@@ -35,13 +35,13 @@ func (v *view) limits() []limit {
 	disk := spreadOf(record.Disk, record.Figure{Measure: "put-one", Value: "p50-us"})
 	keys, restart := v.figure("keys", "key-bytes"), v.figure("keys", "restart-key-us")
 	return []limit{
-		{"GET, 64 connections: CPU per request", bareGet, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write", microseconds},
+		{"GET, 64 connections: CPU per request", bareGet, spreadOf(bare.Sockets, bareGet), "a socket read and write", microseconds},
 		{"", bareGet, spreadOf(bare.NetHTTP, bareGet), "`net/http` with a handler of six lines", microseconds},
-		{"quorum GET, 64 connections: CPU per request", record.Figure{Measure: "qget", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write", microseconds},
-		{"PUT, 64 connections: CPU per request", record.Figure{Measure: "put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write (no fdatasync, because many PUTs share it)", microseconds},
-		{"three nodes, PUT, 64 connections: CPU of all members", record.Figure{Measure: "three-put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "one socket read and one socket write (no fdatasync and no Raft messages, because many PUTs share them)", microseconds},
+		{"quorum GET, 64 connections: CPU per request", record.Figure{Measure: "qget", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "a socket read and write", microseconds},
+		{"PUT, 64 connections: CPU per request", record.Figure{Measure: "put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "a socket read and write", microseconds},
+		{"three members, PUT, 64 connections: CPU of all members", record.Figure{Measure: "three-put", Value: "cpu-us"}, spreadOf(bare.Sockets, bareGet), "a socket read and write", microseconds},
 		{"PUT, one client: p50", record.Figure{Measure: "put-one", Value: "p50-us"}, disk, "one write and fdatasync", microseconds},
-		{"three nodes, PUT, one client: p50", record.Figure{Measure: "three-put-one", Value: "p50-us"}, disk, "one write and fdatasync (only one, because the members sync in parallel)", microseconds},
+		{"three members, PUT, one client: p50", record.Figure{Measure: "three-put-one", Value: "p50-us"}, disk, "one write and fdatasync", microseconds},
 		{"PUT while a server is filled with keys: p99", v.figure("keys", "p99-us"), spreadOf(record.Disk, record.Figure{Measure: "put-one", Value: "p99-us"}), "the p99 of one write and fdatasync on an otherwise idle disk", microseconds},
 		{"longest PUT while a client lists all keys", v.figure("keys", "beside-reader-max-us"), spreadOf(record.Pando, v.figure("keys", "alone-max-us")), "Pando's longest PUT while no client reads", microseconds},
 		{"memory per key under load", keys, known(keyBytes), "the size of a key's name and value", byteSize},

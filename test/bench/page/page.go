@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"text/template"
-	"time"
 
 	"pando/test/bench/record"
 )
@@ -22,7 +21,6 @@ var templates embed.FS
 // view is a record as the template sees it.
 type view struct {
 	*record.Record
-	Measures string          // that there are to take
 	subjects []string        // names, Pando first, then etcd 3.4
 	drawn    map[string]bool // by the name of the plot
 }
@@ -42,14 +40,12 @@ func newView(r *record.Record) *view {
 	return v
 }
 
-// Write writes both pages below dir, and the plots in benchmarks/ there, which has to exist. They
-// list the measures that can be taken.
-func Write(r *record.Record, dir string, measures []string) error {
+// Write writes both pages below dir, and the plots in benchmarks/ there, which has to exist.
+func Write(r *record.Record, dir string) error {
 	if r.Latest() == nil {
 		return fmt.Errorf("there is nothing to write a page of in %s", dir)
 	}
 	v := newView(r)
-	v.Measures = strings.Join(measures, ", ")
 	var err error
 	if v.drawn, err = v.plots(filepath.Join(dir, "benchmarks")); err != nil {
 		return err
@@ -124,20 +120,6 @@ func (v *view) Latencies() string {
 func (v *view) Machine() string {
 	m := v.Runs[0].Machine
 	return fmt.Sprintf("%d cores of %s, %s of memory, %s, and the data on %s", m.Cores, m.CPU, byteSize.text(float64(m.Memory)), m.Kernel, m.FileSystem)
-}
-
-// RunTable is the table of runs that the page is put together from.
-func (v *view) RunTable() string {
-	t := newTable("date (UTC)", "took", "load average", "steal time", "measures", "programs")
-	for _, r := range v.Runs {
-		var programs []string
-		for _, s := range r.Subjects {
-			programs = append(programs, s.Name+": "+s.Version)
-		}
-		t.add(r.Date.Format("2006-01-02 15:04"), (time.Duration(r.Seconds) * time.Second).String(), digits(r.Machine.Load),
-			(time.Duration(r.Stolen) * time.Second).String(), strings.Join(r.Measures, ", "), strings.Join(programs, "; "))
-	}
-	return t.String()
 }
 
 // Quick reports whether the figures are those of a quick run.

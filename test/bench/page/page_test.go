@@ -100,7 +100,7 @@ func TestQuick(t *testing.T) {
 	}
 	for _, quick := range []bool{true, false} {
 		r := &record.Record{Runs: []record.Run{{Quick: quick, Measures: []string{"get"}, Subjects: []record.Subject{{Name: record.Pando}}}}}
-		if err := Write(r, dir, nil); err != nil {
+		if err := Write(r, dir); err != nil {
 			t.Fatal(err)
 		}
 		text, err := os.ReadFile(filepath.Join(dir, "reference", "performance.md"))
@@ -127,7 +127,7 @@ func TestFailures(t *testing.T) {
 		Runs:    []record.Run{{Measures: []string{"keys"}, Subjects: []record.Subject{{Name: "etcd 2.3"}, {Name: record.Pando}}}},
 		Samples: []record.Sample{{Measure: "keys", Subject: "etcd 2.3", At: 1000, Failed: "out of luck"}},
 	}
-	if err := Write(r, dir, nil); err != nil {
+	if err := Write(r, dir); err != nil {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "reference", "performance.md"))
@@ -140,7 +140,7 @@ func TestFailures(t *testing.T) {
 	if _, err := os.Stat(old); !os.IsNotExist(err) {
 		t.Errorf("%s is still there: %v", old, err)
 	}
-	if err := Write(&record.Record{}, dir, nil); err == nil {
+	if err := Write(&record.Record{}, dir); err == nil {
 		t.Error("a page of nothing")
 	}
 }

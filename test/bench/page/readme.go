@@ -12,6 +12,16 @@ import (
 // headlineTable is found by its first cell.
 var headlineTable = regexp.MustCompile(`(?m)^\| on \w+ cores.*\n(\|.*\n)+`)
 
+// headlines are the rows of the README. Their names have to be clear without the manual.
+var headlines = []row{
+	{"v2 reads a second, from 64 clients", "get", "rate"},
+	{"v2 writes a second, from 64 clients to three members", "three-put", "rate"},
+	{"v3 writes a second, from 64 clients", "v3", "put-rate"},
+	{"median time until a v2 watcher at another member sees a write", "quiet", "poll-p50-us"},
+	{"memory per v2 key, with {n} keys", "keys", "key-bytes"},
+	{"bytes written to disk for a v2 value of 64 KiB", "wear", "large-device-bytes"},
+}
+
 // WriteHeadlines replaces the table of figures in the README, if any of them was measured.
 func WriteHeadlines(r *record.Record, readme string) error {
 	text, err := os.ReadFile(readme)
@@ -41,12 +51,13 @@ func (v *view) headlines() string {
 		if r.isRate() {
 			show = number.median
 		}
-		t.add(v.title(r), show(own), show(v.of(etcd, r)), strings.TrimPrefix(etcd, "etcd "), v.winner(r, etcd))
+		t.add(v.numbers(r.name, r.measure), show(own), show(v.of(etcd, r)), strings.TrimPrefix(etcd, "etcd "), v.winner(r, etcd))
 	}
 	return t.String()
 }
 
-// winner names the program that is better by more than a tenth, and in nearly every round.
+// winner names the program that is better by more than a tenth, and in nearly every round. The README
+// states this rule below its table.
 func (v *view) winner(r row, etcd string) string {
 	f := v.figure(r.measure, r.value)
 	ofPando, ofEtcd := v.Ratio(etcd, record.Pando, f), v.Ratio(record.Pando, etcd, f)

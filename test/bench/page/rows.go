@@ -136,15 +136,6 @@ func rowOf(measure, value string) row {
 	return all[slices.IndexFunc(all, func(r row) bool { return r.measure == measure && r.value == value })]
 }
 
-// headlines are the rows of the README.
-var headlines = []row{
-	rowOf("get", "cpu-us").with("rate"), rowOf("put", "cpu-us").with("rate"),
-	rowOf("three-put", "cpu-us").with("rate"), rowOf("v3", "put-cpu-us").with("rate"),
-	rowOf("quiet", "curl-swap-p50-us"), rowOf("quiet", "poll-p50-us"), rowOf("quiet", "directory-p50-us"),
-	rowOf("everyday", "curl-get-cpu-us"),
-	rowOf("wear", "large-device-bytes"), rowOf("keys", "key-bytes"),
-}
-
 // title names a row in a table whose heading does not say what the figure is.
 func (v *view) title(r row) string {
 	name := v.numbers(r.name, r.measure)
@@ -153,8 +144,6 @@ func (v *view) title(r row) string {
 		return name + ": CPU"
 	case strings.HasSuffix(r.value, "p50-us"):
 		return name + ": p50"
-	case r.isRate():
-		return name + ", 64 clients: requests a second"
 	}
 	return name
 }

@@ -46,8 +46,8 @@ func TestFasterEtcd(t *testing.T) {
 		add(r, "v3", "get-cpu-us", subject, cpu[1])
 	}
 	contains(t, newView(r).Requests("v3"), "| v3 put | 45.0 µs | 50.0 µs | 3.4 |\n", "| v3 get | 10.0 µs | 20.0 µs | 3.7 |\n")
-	contains(t, Summary(r), "| v3 put: CPU | etcd 3.7 | 0.450 | the last release | 0.50 | goal |",
-		"| v3 put: CPU | etcd 3.4 | 0.900 | the last release | 0.50 | **no** |")
+	contains(t, Summary(r), "| v3 put: CPU | 3.7 | 0.450 | the last release | 0.50 | goal |",
+		"| v3 put: CPU | 3.4 | 0.900 | the last release | 0.50 | **no** |")
 }
 
 func TestFloorOfTheLastRelease(t *testing.T) {
@@ -55,18 +55,20 @@ func TestFloorOfTheLastRelease(t *testing.T) {
 	for subject, cpu := range map[string]float64{record.Pando: 45, release: 44, record.Etcd34: 50} {
 		add(r, "v3", "put-cpu-us", subject, cpu)
 	}
-	contains(t, Summary(r), "| v3 put: CPU | etcd 3.4 | 0.900 | the last release | 0.50 | floor |")
+	contains(t, Summary(r), "| v3 put: CPU | 3.4 | 0.900 | the last release | 0.50 | floor |")
 }
 
 func TestReadmeCallsATieATie(t *testing.T) {
 	r := emptyRun()
-	for measure, rates := range map[string][]float64{"get": {300, 300}, "put": {50, 50}, "three-put": {90, 170}} {
+	for measure, rates := range map[string][]float64{"get": {300, 300}, "three-put": {90, 170}} {
 		add(r, measure, "rate", record.Pando, rates...)
 		add(r, measure, "rate", record.Etcd34, 100, 100)
 	}
 	add(r, "v3", "put-rate", record.Pando, 105, 105)
 	add(r, "v3", "put-rate", record.Etcd34, 50, 50)
 	add(r, "v3", "put-rate", record.Etcd37, 100, 100)
+	add(r, "wear", "large-device-bytes", record.Pando, 200)
+	add(r, "wear", "large-device-bytes", record.Etcd34, 100)
 	add(r, "keys", "key-bytes", record.Pando, 100)
 	add(r, "keys", "key-bytes", record.Etcd34, 800)
 
@@ -82,11 +84,11 @@ func TestReadmeCallsATieATie(t *testing.T) {
 		t.Fatal(err)
 	}
 	contains(t, string(text), "a\n\n| on 2 cores, without TLS | Pando 2.0.0 | etcd |",
-		"| v2 GET, 64 clients: requests a second | 300 | 100 | 3.4 | Pando, 3.0 times |\n",
-		"| v2 PUT, 64 clients: requests a second | 50.0 | 100 | 3.4 | etcd, 2.0 times |\n",
-		"| v2 PUT, three members, 64 clients: requests a second | 130 | 100 | 3.4 | a tie |\n",
-		"| v3 put, 64 clients: requests a second | 105 | 100 | 3.7 | a tie |\n",
-		"| 100 B | 800 B | 3.4 | Pando, 8.0 times |\n\n| b |\n")
+		"| v2 reads a second, from 64 clients | 300 | 100 | 3.4 | Pando, 3.0 times |\n",
+		"| v2 writes a second, from 64 clients to three members | 130 | 100 | 3.4 | a tie |\n",
+		"| v3 writes a second, from 64 clients | 105 | 100 | 3.7 | a tie |\n",
+		"| 100 B | 800 B | 3.4 | Pando, 8.0 times |\n",
+		"| 200 B | 100 B | 3.4 | etcd, 2.0 times |\n\n| b |\n")
 }
 
 func TestRegressions(t *testing.T) {

@@ -94,12 +94,3 @@ func (v *view) Percent(measure, value string) string {
 	}
 	return fmt.Sprintf("%d %%", int(math.Round(s.Median)))
 }
-
-// Benchmarks is the table of where the measures of features are.
-func (v *view) Benchmarks() string {
-	t := newTable("measure", "benchmark", "package", "iterations")
-	for _, b := range record.Benchmarks {
-		t.add("`"+b.Measure+"`", "`"+b.Name+"`", "`"+b.Package+"`", number.short(float64(b.Times)))
-	}
-	return t.String()
-}
