@@ -16,6 +16,7 @@ import (
 
 	backups "pando/backup"
 	"pando/config"
+	"pando/fsys"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
@@ -128,7 +129,16 @@ func askCluster(ctx context.Context, s *session.Session) (migrate.Facts, error) 
 // readDirectory replays a data directory on a copy, as a takeover would, and adds what it says.
 func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 	found, err := dir.Inspect(backups.Visitor{V3: func(string, int) { facts.V3Keys = true }})
-	if err != nil {
+	const moreRoom = "Set TMPDIR to a directory that has room for a copy of the v3 database"
+	switch {
+	case err == nil:
+	case lacksRoom(err) && facts.Running:
+		facts.Unchecked = append(facts.Unchecked, fmt.Sprintf("the data directory: %v. %s", err, moreRoom))
+		return
+	case lacksRoom(err): // no other source has the facts for a verdict
+		facts.Add(facts.Self().Name, "could not be checked: "+err.Error(), moreRoom)
+		return
+	default:
 		remedy := "Run the check as the directory's owner. If the data is damaged, keep a copy, and replace the member"
 		if _, missing := os.Stat(datadir.InMember(dir.DataDir)); errors.Is(missing, fs.ErrNotExist) {
 			err, remedy = errors.New("there is no folder member in it"), "Give the directory of etcd's --data-dir"
@@ -150,6 +160,12 @@ func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 	for _, m := range found.Members {
 		facts.Members = append(facts.Members, migrate.Member{Name: cmp.Or(m.Name, fmt.Sprintf("%x", m.ID)), Pando: m.Pando > 0, PeerURLs: m.PeerURLs})
 	}
+}
+
+// lacksRoom reports whether Inspect has failed for want of temporary space, which says nothing about the
+// member. Package backup reports some of those failures only in words.
+func lacksRoom(err error) bool {
+	return fsys.NoRoom(err) || strings.Contains(err.Error(), " for a working copy")
 }
 
 func printReport(con *console.Console, r migrate.Report) {

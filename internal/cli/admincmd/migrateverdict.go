@@ -42,6 +42,11 @@ func examineMove(ctx context.Context, s *session.Session, c *client.Client, stat
 		m.judgeMember(member, conditions[i])
 	}
 	m.judgePasswords(ctx, sources)
+	for i, c := range conditions {
+		if c.OnlyGRPC { // which was enough for judgePasswords, but is not for the v2 keys
+			sources[i].Err = errors.New("its URL serves only gRPC")
+		}
+	}
 	if slices.ContainsFunc(m.Members, runsEtcd) || (m.BesideEtcd && slices.ContainsFunc(m.Members, isSilent)) {
 		m.compare(ctx, sources)
 	}

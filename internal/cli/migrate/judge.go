@@ -19,8 +19,8 @@ const (
 	nextExchange = `replace one member, as "Move a running cluster" in migration.md shows, and then run pando migrate status`
 	orLearner    = "    # or first try Pando on a spare machine: ETCDCTL_API=3 etcdctl member add pando1 --learner --peer-urls=PEER-URL"
 	nextSilent   = "start pando on %s with etcd's flags, and wait for /health    # only then stop etcd on another member"
-	nextStop     = "systemctl stop etcd    # on all members, the leader first; copy their data directories, then start pando on each with the same flags"
-	nextRestart  = "systemctl stop etcd    # a single server moves in one restart: copy its data directory, then start pando with the same flags"
+	nextStop     = `replace all members together, as "A stopped move" in migration.md shows`
+	nextRestart  = `move the server in one restart, as "Replace a single server" in migration.md shows`
 )
 
 // Judge says how the cluster can move.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/v3conn"
 	"pando/internal/wait"
 )
 
@@ -42,6 +43,7 @@ type Condition struct {
 	Silent    bool
 	Unreached error  // why the client port of a member that may be running could not be asked
 	Unhealthy string // why /health fails
+	OnlyGRPC  bool   // the member responds, but its URL has no /health
 }
 
 // AddMember adds the obstacle for a member on which the quorum cannot count.
@@ -56,6 +58,9 @@ func (v *Verdict) AddMember(name string, c Condition) {
 	case c.Unhealthy != "":
 		v.Add(name, "is not healthy: "+c.Unhealthy, "Wait until it has caught up. "+
 			"If it stays unhealthy, read its log, and see `etcdctl alarm list`")
+	case c.OnlyGRPC:
+		v.Unchecked = append(v.Unchecked, "the health of "+name+": its URL serves only gRPC. "+
+			"Ask /health at its --listen-client-http-urls")
 	}
 }
 
@@ -67,6 +72,8 @@ func Examine(ctx context.Context, member *client.Client) Condition {
 		health, err = member.Health(ctx)
 	}
 	switch {
+	case err != nil && v3conn.ServesOnlyGRPC(ctx, member.Config(), member.Endpoints()[0]):
+		return Condition{OnlyGRPC: true}
 	case err != nil:
 		return Condition{Unhealthy: "/health does not respond"}
 	case !health.Healthy:

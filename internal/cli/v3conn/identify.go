@@ -3,6 +3,7 @@ package v3conn
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/url"
 	"strconv"
 
@@ -27,6 +28,18 @@ func Identify(cfg client.Config) identity.Ask {
 		}
 		return found, err
 	}
+}
+
+// ServesOnlyGRPC reports whether a URL refuses HTTP, and still responds to gRPC. The advertised URLs of a
+// member with --listen-client-http-urls do that. A request that hangs is no refusal.
+func ServesOnlyGRPC(ctx context.Context, cfg client.Config, at string) bool {
+	web := endpoint.NewClient(endpoint.Options{TLS: cfg.TLS, Timeout: cfg.Timeout})
+	version, err := identity.Get(ctx, web, at+"/version", url.UserPassword(cfg.Username, cfg.Password))
+	servesHTTP := version.Code == http.StatusOK || version.Code >= http.StatusInternalServerError
+	if servesHTTP || errors.Is(err, context.DeadlineExceeded) {
+		return false
+	}
+	return anonymousHeader(ctx, cfg, at).GetClusterId() != 0
 }
 
 func hex(id uint64) string { return strconv.FormatUint(id, 16) }

@@ -49,6 +49,21 @@ func TestCheckSaysWhatItCouldNotCheck(t *testing.T) {
 	clitest.Says(t, 0, strings.Fields(check+elsewhere), "can move live", "the certificates: --peer-cert-file /none/cert")
 }
 
+// The guide's steps begin beside the running etcd, so the check must not advise a stop.
+func TestCheckNamesTheSectionOfTheGuide(t *testing.T) {
+	guide := string(must.Read(t, "../../../docs/migration.md"))
+	for section, m := range map[string]move{
+		"Replace a single server": {etcd: "3.4", single: true},
+		"Move a running cluster":  {etcd: "3.4"},
+		"A stopped move":          {etcd: "3.6"},
+	} {
+		clitest.Says(t, 0, clitest.At(startStubs(t, m), "migrate check"), `as "`+section+`" in migration.md shows`)
+		if !strings.Contains(guide, "# "+section+"\n") {
+			t.Errorf("the guide has no section %q", section)
+		}
+	}
+}
+
 func TestOnlyAMembersVariablesCountAsItsSettings(t *testing.T) {
 	check := clitest.At(startStubs(t, move{etcd: "3.4"}), "migrate check")
 	for variable, want := range map[string]bool{
@@ -104,6 +119,11 @@ type stub struct {
 
 // startStubs returns the endpoint of m0.
 func startStubs(t *testing.T, m move) string {
+	return startWrappedStubs(t, m, func(s *stub) http.Handler { return s.routes() })
+}
+
+// startWrappedStubs is startStubs for a test that chooses the handler at each member's advertised URL.
+func startWrappedStubs(t *testing.T, m move, handlerOf func(*stub) http.Handler) string {
 	var ports []*httptest.Server
 	var members []client.Member
 	for i := range m.size() {
@@ -118,7 +138,7 @@ func startStubs(t *testing.T, m move) string {
 	for i, port := range ports {
 		t.Cleanup(port.Close)
 		s := &stub{move: m, number: i, members: members}
-		port.Config.Handler, port.Config.Protocols = s.routes(), new(http.Protocols)
+		port.Config.Handler, port.Config.Protocols = handlerOf(s), new(http.Protocols)
 		port.Config.Protocols.SetHTTP1(true)
 		port.Config.Protocols.SetUnencryptedHTTP2(true)
 		if !s.has(frozen) {
@@ -194,7 +214,7 @@ func (s *stub) Authenticate(context.Context, *pb.AuthenticateRequest) (*pb.Authe
 }
 
 func (s *stub) MemberList(context.Context, *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	list := &pb.MemberListResponse{}
+	list := &pb.MemberListResponse{Header: &pb.ResponseHeader{ClusterId: 0xc, MemberId: uint64(s.number + 1)}}
 	for i, m := range s.members {
 		list.Members = append(list.Members, &pb.Member{
 			ID: uint64(i + 1), Name: m.Name, ClientURLs: m.ClientURLs, PeerURLs: []string{s.stubPeerURL()},

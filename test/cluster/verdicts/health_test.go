@@ -1,0 +1,82 @@
+//go:build long
+
+package verdicts
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"pando/test/harness/clitest"
+)
+
+func isGRPC(r *http.Request) bool {
+	return strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
+}
+
+// With --listen-client-http-urls, the advertised URLs close an HTTP connection, or respond with an error.
+func TestHealthIsNotCheckedAtURLsForGRPC(t *testing.T) {
+	for name, refuse := range map[string]http.HandlerFunc{
+		"closed": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"404":    http.NotFound,
+	} {
+		for _, m := range []move{moves["one Pando beside 3.4"], moves["no etcd is left"]} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				var forHTTP *httptest.Server
+				startWrappedStubs(t, m, func(s *stub) http.Handler {
+					routes := s.routes()
+					if s.number == 0 {
+						forHTTP = httptest.NewServer(routes)
+						t.Cleanup(forHTTP.Close)
+					}
+					return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+						if isGRPC(r) {
+							routes.ServeHTTP(w, r)
+						} else {
+							refuse(w, r)
+						}
+					})
+				})
+				clitest.Says(t, 0, clitest.At(forHTTP.URL, "migrate status"), m.goOn(), "the health of m2: its URL serves only gRPC")
+			})
+		}
+	}
+}
+
+// These members have identified themselves too, and give no answer at /health either.
+func TestFailingHealthStaysAnObstacle(t *testing.T) {
+	hang := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	abort := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+	onlyHealth := func(r *http.Request) bool { return r.URL.Path == "/health" }
+	for name, c := range map[string]struct {
+		affects func(*http.Request) bool // from the first request for /health on
+		fail    http.HandlerFunc
+	}{
+		"/health hangs":   {onlyHealth, hang},
+		"/health aborts":  {onlyHealth, abort},
+		"/version too":    {func(r *http.Request) bool { return onlyHealth(r) || r.URL.Path == "/version" }, hang},
+		"the member dies": {func(*http.Request) bool { return true }, abort},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			endpoint := startWrappedStubs(t, moves["one Pando beside 3.4"], func(s *stub) http.Handler {
+				routes := s.routes()
+				var broken atomic.Bool
+				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if s.number == 2 && onlyHealth(r) {
+						broken.Store(true)
+					}
+					if broken.Load() && c.affects(r) {
+						c.fail(w, r)
+					} else {
+						routes.ServeHTTP(w, r)
+					}
+				})
+			})
+			clitest.Says(t, 0, clitest.At(endpoint, "migrate status --timeout 3s"), "m2 is not healthy: /health does not respond", "Do not continue")
+		})
+	}
+}
