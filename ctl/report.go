@@ -107,7 +107,8 @@ func advise(s *session.Session, cmd *command, err error) string {
 	case strings.Contains(err.Error(), "404 page not found"):
 		return "Check that --endpoints names a client port (usually 2379), not a peer port (2380)."
 	case strings.Contains(exit.Detail(err), "too many connections"):
-		return "Unless a client leaks connections, raise the server's --max-connections or its limit of open files."
+		return "The server's log names the address that holds the most connections. " +
+			"Unless that client leaks them, raise the server's --max-connections or its limit of open files."
 	case strings.Contains(exit.Detail(err), "too many requests"):
 		return "The member is busy with other requests of this kind. Try again later."
 	case session.WantsCertificate(err):

@@ -11,6 +11,7 @@
 //	listen.go      counts connections, and the bytes of their requests' heads
 //	limits.go      how many connections each port takes
 //	refusals.go    counts and logs the connections beyond a limit
+//	holders.go     counts the open connections of each address, for that log line
 //	strays.go      logs the clients that use a wrong scheme, host or port
 //	expiry.go      which certificates are in use, and when they expire
 //	tls.go         the certificates of both ports

@@ -41,12 +41,13 @@ const (
 // turnedAway more are accepted for refusalTime and get no answer but that there
 // are too many (httpapi.Conn); beyond that clients wait in the system's queue.
 // File descriptors stay free for the log and the snapshots.
-func (ls listeners) limit(n int, onRefusal func()) {
+func (ls listeners) limit(n int, onRefusal func(*holders)) {
 	slots, refusals, heads := make(chan struct{}, n), make(chan struct{}, turnedAway), httpapi.NewHeads()
+	held := newHolders()
 	for i, l := range ls {
 		ls[i].Listener = &limited{
 			Listener: l.Listener, secure: l.secure, slots: slots, refusals: refusals, heads: heads,
-			onRefusal: onRefusal, closed: make(chan struct{}),
+			holders: held, onRefusal: onRefusal, closed: make(chan struct{}),
 		}
 	}
 }
@@ -58,7 +59,8 @@ type limited struct {
 	secure          bool
 	slots, refusals chan struct{}
 	heads           *httpapi.Heads
-	onRefusal       func()
+	holders         *holders
+	onRefusal       func(*holders)
 	closed          chan struct{}
 	once            sync.Once
 }
@@ -78,7 +80,7 @@ func (l *limited) Accept() (net.Conn, error) {
 	case l.slots <- struct{}{}:
 		return l.newConn(c, l.slots), nil
 	case l.refusals <- struct{}{}:
-		l.onRefusal()
+		l.onRefusal(l.holders)
 		refused := l.newConn(c, l.refusals)
 		refused.end = time.AfterFunc(refusalTime, func() { _ = c.Close() })
 		return refused, nil
@@ -90,6 +92,10 @@ func (l *limited) Accept() (net.Conn, error) {
 
 func (l *limited) newConn(c net.Conn, slot chan struct{}) *limitedConn {
 	conn := &limitedConn{Conn: c, slot: slot, heads: l.heads, head: l.heads.New()}
+	if slot == l.slots {
+		conn.holders = l.holders
+		conn.holders.add(c, 1)
+	}
 	if l.secure {
 		if conn.wire = socket.NewWire(c); conn.wire != nil {
 			conn.Conn = conn.wire
@@ -106,12 +112,13 @@ func (l *limited) Close() error {
 
 type limitedConn struct {
 	net.Conn
-	slot   chan struct{}
-	heads  *httpapi.Heads
-	head   *httpapi.Head
-	end    *time.Timer // of one too many; nil if it may stay
-	once   sync.Once
-	closed atomic.Bool
+	slot    chan struct{}
+	holders *holders // nil for a refused connection
+	heads   *httpapi.Heads
+	head    *httpapi.Head
+	end     *time.Timer // of one too many; nil if it may stay
+	once    sync.Once
+	closed  atomic.Bool
 	// account is set before net/http serves the connection.
 	account atomic.Pointer[budget.Account]
 	// onClose is set while package front serves the connection over TLS.
@@ -193,6 +200,9 @@ func (c *limitedConn) Close() error {
 		c.head.Close()
 		if account := c.account.Load(); account != nil {
 			account.Close()
+		}
+		if c.holders != nil {
+			c.holders.add(c, -1)
 		}
 		<-c.slot
 	})

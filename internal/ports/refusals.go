@@ -22,14 +22,16 @@ type refusals struct {
 // limit bounds a port's connections, and logs its refusals once a minute.
 func (p *Ports) limit(at *port, n int, warning string) {
 	r := &at.refused
-	at.limit(n, func() {
+	finding, advice := logmark.SplitAdvice(warning)
+	at.limit(n, func(held *holders) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.count++
 		r.last = time.Now()
 		if time.Since(r.logged) >= time.Minute {
 			r.logged = r.last
-			p.log.Warn(warning, zap.Int("limit", n), zap.Uint64("refused so far", r.count), logmark.Clients)
+			p.log.Warn(finding, held.largest(), zap.Int("limit", n), zap.Uint64("refused so far", r.count),
+				advice, logmark.Clients)
 		}
 	})
 }

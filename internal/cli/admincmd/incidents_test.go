@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -65,14 +66,28 @@ func TestStatusAtTheConnectionLimit(t *testing.T) {
 	full.Launch("--max-connections", "20", "--listen-metrics-urls", metrics)
 	other.Launch()
 	c.AwaitReady(full, other)
-	for range 20 {
-		conn, err := net.Dial("tcp", strings.TrimPrefix(full.Endpoint, "http://"))
-		must.Succeed(t, err)
-		defer conn.Close()
-		must.Return(t)(conn.Write([]byte("GET /v2/keys/a?wait=true HTTP/1.1\r\nHost: localhost\r\n\r\n")))
+	for _, line := range []string{"user add root:secret", "user add ann:secret", "auth enable"} {
+		clitest.Says(t, 0, clitest.At(other.Endpoint, line))
 	}
+	const leaker = "127.0.0.9"
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(leaker)}}
+	server.Until(t, "the leak has taken every connection", func() bool {
+		conn, err := dialer.Dial("tcp", strings.TrimPrefix(full.Endpoint, "http://"))
+		must.Succeed(t, err)
+		t.Cleanup(func() { conn.Close() })
+		must.Return(t)(conn.Write([]byte("GET /v2/keys/a?wait=true HTTP/1.1\r\nHost: localhost\r\n\r\n")))
+		return strings.Contains(full.Log(), "new clients are refused")
+	})
+	full.AwaitLog("new clients are refused", `"limit": 20`, `"most held by": "`+leaker+" (")
 	awaitStatus(t, other.Endpoint, "m0 has too many connections", "--max-connections")
-	full.AwaitLog("new clients are refused", `"limit": 20`)
+	root := strings.Replace(other.Endpoint, "//", "//root:secret@", 1)
+	awaitStatus(t, root, `m0 has logged: .* most held by="`+leaker+` \(\d+\)"`)
+	for _, line := range []string{"status", "status -o json", "status --username ann:secret"} {
+		out, _ := server.TryPando(t, clitest.At(other.Endpoint, line)...)
+		if strings.Contains(out, leaker) || strings.Contains(out, "firewall") {
+			t.Errorf("pando %s:\n%s", line, out)
+		}
+	}
 	if server.Metric(t, metrics, `pando_connections_refused_total{port="client"}`) == 0 {
 		t.Error("no refusal was counted")
 	}

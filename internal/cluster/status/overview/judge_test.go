@@ -2,6 +2,7 @@ package overview
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -88,6 +89,30 @@ func TestAMemberThatCannotDialIsNamedFirst(t *testing.T) {
 		c.Judge()
 		if got := c.Problems[0].Text; got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// A member at its connection limit refuses this client too, which is no reason to suspect the network.
+func TestARefusalAtTheLimitDoesNotBlameTheFirewall(t *testing.T) {
+	const refused = "503 Service Unavailable: etcdserver: too many connections"
+	for _, c := range []struct {
+		atLimit, reason string
+		notes           int
+		firewall        bool
+	}{
+		{atLimit: "connections", reason: refused},
+		{atLimit: "connections", reason: "no response within 2s"},
+		{reason: refused, notes: 1}, // the member has reported before its first refusal
+		{atLimit: "watchers", reason: "connection refused", notes: 1, firewall: true},
+	} {
+		cluster := Cluster{
+			Self: "1", Leader: "1", Members: []Member{{ID: "1", Connected: true, Status: &Status{AtLimit: c.atLimit}}},
+			BadEndpoints: []BadEndpoint{{Member: "1", Reason: c.reason}},
+		}
+		cluster.Judge()
+		if len(cluster.Notes) != c.notes || strings.Contains(fmt.Sprint(cluster.Notes), "firewall") != c.firewall {
+			t.Errorf("%+v: got the notes %v", c, cluster.Notes)
 		}
 	}
 }

@@ -1,10 +1,13 @@
 package overview
 
+import "strings"
+
 // portTroubles keep clients or members out of a member that works, or let strangers in.
 func portTroubles(m *Member, s Status) []trouble {
-	name, raise := m.called(), "--max-"+s.AtLimit
+	name, raise, limitClue := m.called(), "--max-"+s.AtLimit, ""
 	if s.AtLimit == "connections" {
 		raise += " or the limit of open files"
+		limitClue = "new clients are refused" // that warning names a client's address, so it is not public
 	}
 	// A self-managed member renews its certificates when two thirds of their lifetime are left.
 	own := orZero(s.Certificate)
@@ -22,7 +25,7 @@ func portTroubles(m *Member, s Status) []trouble {
 		{
 			label: "at its limit", applies: s.AtLimit != "",
 			text: name + " has too many " + s.AtLimit + ", and refuses new ones",
-			help: "Unless a client leaks them, raise " + raise + ".",
+			help: "Unless a client leaks them, raise " + raise + ".", clue: limitClue,
 			page: "reference/limits.md#limits-with-a-flag",
 		}, {
 			label: "old certificate", applies: own.Left < own.Life/3,
@@ -66,16 +69,18 @@ func ends(secondsLeft float64) string {
 func (c *Cluster) endpointTroubles() (all []trouble) {
 	for _, e := range c.BadEndpoints {
 		m := c.Member(e.Member)
-		down := m.ID != "" && m.Status == nil && m.Troubled // which is reported already
+		down := m.ID != "" && m.Status == nil && m.Troubled
+		reported := down || orZero(m.Status).AtLimit == "connections"
+		crowded := strings.Contains(e.Reason, "too many connections") // the member's report may be older than this refusal
 		t := trouble{
-			applies: !down || e.Foreign, note: !e.Given && !e.Foreign,
+			applies: !reported || e.Foreign, note: !e.Given && !e.Foreign,
 			text: "This client cannot use the endpoint " + e.URL, help: "The error is: " + e.Reason + ".",
 			page: "reference/troubleshooting.md#an-endpoint-fails",
 		}
 		if e.Foreign {
 			t.text = "A different cluster responds at " + e.URL
 			t.help = "Clients get other keys there (" + e.Reason + "). Keep all data directories."
-		} else if m.ID != "" {
+		} else if m.ID != "" && !crowded {
 			t.text = "This client cannot reach " + m.called() + " at " + e.URL + " (" + e.Reason + ")"
 			t.help = "If other clients fail too, check --listen-client-urls, --advertise-client-urls, the firewall and any certificate."
 		}
