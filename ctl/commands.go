@@ -112,7 +112,8 @@ func adminCommands() []*command {
 	return []*command{
 		{name: "status", about: "show the members, their recent warnings, and known problems", define: admincmd.Status, long: true,
 			example: "pando status                  # exit 1: there is a problem\npando status --since 12h      # what happened last night\n" +
-				"pando status -o json | jq -r '.problems[].text'"},
+				"pando status -o json | jq -r '.problems[].text'\n" +
+				"pando top                     # which clients cause load; status does not check that"},
 		{name: "cluster-health", about: "ask each member whether it is healthy", define: admincmd.ClusterHealth, long: true, endless: true},
 		{name: "history", words: "[KEY]", about: "show who changed a key; without one, all changes and refusals", define: admincmd.History, v3: true, long: true,
 			example: "pando history /config/name\npando history -r --since 1h /config\npando history --v3 -o json greeting"},

@@ -2,10 +2,12 @@ package admincmd_test
 
 import (
 	"fmt"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -28,6 +30,23 @@ func awaitStatus(t *testing.T, endpoints string, patterns ...string) {
 		t.Log(out)
 		return nil
 	})
+}
+
+// A member logs a client's repeated refusal once a minute. The test does not wait for that, and supplies the entries.
+func TestStatusGivesALowerBoundForAClient(t *testing.T) {
+	t.Parallel()
+	endpoint := clitest.Intercepting(t, server.Start(t, server.Options{}), func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/v2/top" {
+			return false
+		}
+		fmt.Fprint(w, `{"recent":[{"level":"warn","message":"outdated and cleared","count":3,"clients":true},
+			{"level":"warn","message":"slow sync","count":2}]}`)
+		return true
+	})
+	out, _ := server.TryPando(t, clitest.At(endpoint, "status --no-sync")...)
+	if !strings.Contains(out, "outdated and cleared (at least 3 times)") || !strings.Contains(out, "slow sync (2 times)") {
+		t.Error(out)
+	}
 }
 
 func TestStatusNeedsNoLogin(t *testing.T) {

@@ -70,7 +70,10 @@ func printEntries(con *console.Console, entries []recent.Entry) {
 		if e.Last.Unix() != e.First.Unix() {
 			when += "-" + timeOfDay(e.Last, e.First)
 		}
-		if e.Count > 1 {
+		switch {
+		case e.Count > 1 && e.Clients: // a member logs only some of the lines that clients cause
+			text += fmt.Sprintf(" (at least %d times)", e.Count)
+		case e.Count > 1:
 			text += fmt.Sprintf(" (%d times)", e.Count)
 		}
 		text = console.Cell(strings.TrimSpace(text+"  "+e.Details), "")

@@ -51,7 +51,7 @@ journey({}, async (page, url, silent) => {
   await signIn('root', 'r');
   await lines.first().waitFor();
   assert.equal(await linesRightAfterChoosing(recent, '24h'), 0, 'the lines of the earlier period are still shown');
-  await lines.getByText(/Warning:\s+a request was refused: Method Not Allowed\s+\(\d+ times\).*user=\(several\)/).waitFor();
+  await lines.getByText(/Warning:\s+a request was refused: Method Not Allowed\s+\(at least \d+ times\).*user=\(several\)/).waitFor();
   assert.equal(await lines.count(), 20);
   assert.doesNotMatch(await lines.filter({ hasText: `${silent} has stopped` }).first().innerText(), /Warning/);
   await recent.getByRole('button', { name: /^Show all \d+ lines/ }).click();

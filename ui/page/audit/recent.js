@@ -53,13 +53,14 @@ function timeOf(text) {
   return time.toDateString() === new Date().toDateString() ? time.toLocaleTimeString() : time.toLocaleString();
 }
 
+// A member logs only some of the lines that clients cause, so their count is a lower bound.
 /** @param {Warning} props */
-function Line({ member, level, message, details = '', first, last, count }) {
+function Line({ member, level, message, details = '', first, last, count, clients }) {
   const [from, to] = [first, last].map(timeOf);
   return html`<li>
     <time class="dim" datetime=${first}>${from === to ? from : `${from} – ${to}`}</time>
     <strong><bdi>${visible(member)}</bdi></strong>
     <span>${level !== 'info' && html`<strong class="bad">${level === 'error' ? 'Error' : 'Warning'}: </strong>`}
       <bdi>${visible(message)}</bdi>
-      ${count > 1 && ` (${count} times)`} <small><bdi>${visible(details)}</bdi></small></span></li>`;
+      ${count > 1 && ` (${clients ? 'at least ' : ''}${count} times)`} <small><bdi>${visible(details)}</bdi></small></span></li>`;
 }
