@@ -102,6 +102,12 @@ func TestTyping(t *testing.T) {
 	walk(t, "typing.js", s.Endpoint)
 }
 
+func TestPhone(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t)
+	walk(t, "phone.js", s.Endpoint)
+}
+
 func TestSilentMember(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t)
