@@ -50,6 +50,6 @@ func (d Mismatch) troubles(m *Member) []trouble {
 		note: true, applies: d.NamesOnlyItself,
 		text: "The --initial-cluster of " + m.called() + " names only itself",
 		help: "On an empty disk it would begin a second cluster. List all members there, and add --initial-cluster-state existing.",
-		page: "reference/static-cluster.md#add-a-member",
+		page: "clustering.md#add-a-member",
 	}}
 }
