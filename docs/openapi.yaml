@@ -50,7 +50,7 @@ paths:
           schema: {type: integer, minimum: 1}
         - name: only
           in: query
-          description: Restrict a watch to these absolute paths. A trailing slash includes a path's subtree.
+          description: Restrict a watch to these absolute paths. A trailing slash includes a path's subtree. A quorum read ignores them.
           schema: {type: array, items: {type: string}}
         - name: limit
           in: query
