@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
@@ -185,6 +186,10 @@ func (c *Call) decode(data mem.BufferSlice) error {
 	switch {
 	case size == 1 && data.Materialize()[0] == refusedMessage[prefixBytes]:
 		c.refusal = asStatus(budget.ErrMemory)
+		// gRPC would take the rest of the request for a second message, and send its own error first.
+		if stream, ok := grpc.ServerTransportStreamFromContext(c).(interface{ WriteStatus(*status.Status) error }); ok {
+			_ = stream.WriteStatus(status.Convert(c.refusal)) // the client may have gone
+		}
 		return nil
 	case size <= small:
 		return c.options.Codec.Unmarshal(data, c.into)
@@ -263,8 +268,8 @@ func (c *Call) sent() {
 	c.sending = 0
 }
 
-// unread is the pool of one encoded answer. gRPC puts the buffer back once it is written or its
-// stream is reset. It does not when the connection ends, but then the account is closed.
+// unread is the pool of one encoded answer. gRPC puts the buffer back once it is written, and usually when its
+// stream is reset. A buffer that gRPC drops instead stays charged until the connection closes.
 type unread struct {
 	mem.BufferPool
 	hold    *budget.Hold
