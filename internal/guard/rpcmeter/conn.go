@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 
 	"golang.org/x/net/http2"
@@ -84,6 +85,8 @@ type conn struct {
 	overrun  error // why the connection has to be cut
 
 	unanswered int // bytes that were read since the last write
+	backlog    backlog
+	rest       []byte // bytes that Read has kept back from gRPC; only Read uses it
 }
 
 // inbound is what the client is sending on one stream.
@@ -103,11 +106,16 @@ type connAddr struct {
 // LocalAddr implements net.Conn.
 func (c *conn) LocalAddr() net.Addr { return connAddr{c.Conn.LocalAddr(), c} }
 
-// Read implements net.Conn.
-func (c *conn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
+// Read implements net.Conn for buffers that are longer than a prefix.
+func (c *conn) Read(p []byte) (n int, err error) {
+	c.awaitRoom()
+	kept := copy(p, c.rest)
+	if !c.isEnough(c.rest) {
+		n, err = c.Conn.Read(p[kept:])
+	}
 	c.mu.Lock()
-	c.in.scan(p[:n])
+	rest := c.in.scan(p[:kept+n], func(p []byte) bool { return c.backlog.hasRoom() && c.isEnough(p) })
+	n, c.rest = kept+n-len(rest), slices.Concat(rest, c.rest[kept:])
 	c.unanswered += n
 	if c.unanswered > maxUnanswered {
 		c.overrun = http2.ConnectionError(http2.ErrCodeFlowControl)
@@ -121,13 +129,19 @@ func (c *conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// isEnough keeps the first bytes of a DATA frame together, so that a refusal can replace them.
+func (c *conn) isEnough(p []byte) bool {
+	return len(p) > 0 && len(p) >= min(c.in.content, len(refusedMessage))
+}
+
 // Write implements net.Conn. A stream stops counting before the client learns of its end.
 func (c *conn) Write(p []byte) (int, error) {
 	c.mu.Lock()
-	c.out.scan(p)
-	c.unanswered = 0
+	c.out.scan(p, func([]byte) bool { return true })
+	c.unanswered, c.backlog.writing = 0, true
 	c.mu.Unlock()
 	n, err := c.Conn.Write(p)
+	c.wrote(n)
 	if n >= yieldAfter {
 		runtime.Gosched()
 	}
@@ -143,7 +157,8 @@ func (c *conn) Close() error {
 	for id := range c.streams {
 		c.closeStream(id)
 	}
-	c.streams = nil
+	c.streams, c.backlog.resets = nil, nil
+	c.uncountStreams()
 	c.mu.Unlock()
 	return c.Conn.Close()
 }
@@ -161,8 +176,14 @@ func (c *conn) closeIfIdle() {
 
 func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
 	c.used = true
+	if kind == http2.FrameHeaders || kind == http2.FrameSettings {
+		c.backlog.costly++
+	}
 	switch {
 	case kind == http2.FrameRSTStream:
+		if _, open := c.streams[id]; open && c.backlog.isBehind() {
+			c.backlog.resets = append(c.backlog.resets, c.newest)
+		}
 		c.closeStream(id)
 	case kind != http2.FrameHeaders || c.streams == nil:
 	case id <= c.newest:
@@ -176,6 +197,10 @@ func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
 }
 
 func (c *conn) serverFrame(kind http2.FrameType, flags http2.Flags, id uint32) {
+	for len(c.backlog.resets) > 0 && c.backlog.resets[0] < id {
+		c.backlog.resets = c.backlog.resets[1:]
+		c.uncountStreams()
+	}
 	if kind == http2.FrameRSTStream || kind == http2.FrameHeaders && flags.Has(http2.FlagHeadersEndStream) {
 		c.closeStream(id)
 	}
@@ -186,8 +211,14 @@ func (c *conn) closeStream(id uint32) {
 	s := c.streams[id]
 	s.end()
 	delete(c.streams, id)
-	if c.admitted > len(c.streams) {
-		c.admitted--
+	c.uncountStreams()
+}
+
+// held is the number of streams for which gRPC may hold memory.
+func (c *conn) held() int { return len(c.streams) + len(c.backlog.resets) }
+
+func (c *conn) uncountStreams() {
+	for ; c.admitted > c.held(); c.admitted-- {
 		c.account.CloseStream()
 	}
 }
@@ -226,7 +257,7 @@ func (c *conn) clientData(id uint32, p []byte) {
 func chargeStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 	client, _ := peer.FromContext(ctx)
 	c := client.LocalAddr.(connAddr).conn
-	if err := c.countStream(); err != nil {
+	if err := c.countStream(info.Header["content-type"]); err != nil {
 		return ctx, asStatus(err)
 	}
 	size := len(info.FullMethodName)
@@ -246,10 +277,13 @@ func chargeStream(ctx context.Context, info *tap.Info) (context.Context, error) 
 }
 
 // countStream counts one more stream. gRPC does not say which, and it may have been reset already.
-func (c *conn) countStream() error {
+func (c *conn) countStream(contentTypes []string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.admitted == len(c.streams) {
+	if len(contentTypes) == 1 && len(contentTypes[0]) <= maxContentType {
+		c.backlog.costly-- // the budget counts the stream, or its refusal is short
+	}
+	if c.admitted == c.held() {
 		return nil
 	}
 	err := c.account.OpenStream()

@@ -12,20 +12,21 @@ import (
 	"pando/internal/guard/budget"
 )
 
-// recorded is a connection whose client has sent some bytes.
+// recorded is a connection whose client has sent some bytes. They arrive in pieces of one size.
 type recorded struct {
 	net.Conn
-	sent io.Reader
+	sent  io.Reader
+	piece int
 }
 
-func (r recorded) Read(p []byte) (int, error) { return r.sent.Read(p) }
+func (r recorded) Read(p []byte) (int, error) { return r.sent.Read(p[:min(len(p), r.piece)]) }
 
 // replay reads frames through a conn, so many bytes at a time.
 func replay(t *testing.T, b *budget.Budget, frames []byte, piece int) (c *conn, read []byte) {
 	pipe, _ := net.Pipe()
 	s := &Server{options: Options{Budget: b, MessageBytes: 1 << 20}, life: t.Context()}
-	c = s.newConn(recorded{pipe, bytes.NewReader(append([]byte(http2.ClientPreface), frames...))})
-	for p := make([]byte, piece); ; {
+	c = s.newConn(recorded{pipe, bytes.NewReader(append([]byte(http2.ClientPreface), frames...)), piece})
+	for p := make([]byte, 32<<10); ; {
 		n, err := c.Read(p)
 		if read = append(read, p[:n]...); err != nil {
 			return c, read
@@ -71,6 +72,20 @@ func TestARefusedRequestIsReplacedOrItsConnectionCut(t *testing.T) {
 	}
 }
 
+func TestRequestThatBeginsAFrameIsReplacedHoweverItIsCut(t *testing.T) {
+	var sent bytes.Buffer
+	f := http2.NewFramer(&sent, nil)
+	_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: []byte("head")})
+	_ = f.WriteData(1, false, append(binary.BigEndian.AppendUint32([]byte{0}, 100_000), 7, 7))
+	for piece := 1; piece < 60; piece++ {
+		b := budget.New(budget.Options{Memory: 1, Process: 1})
+		_, read := replay(t, b, sent.Bytes(), piece)
+		if b.Usage().Cut > 0 || !bytes.HasSuffix(read, append(refusedMessage[:], 7)) {
+			t.Errorf("in pieces of %d: %d connections were cut, and gRPC read %v", piece, b.Usage().Cut, read)
+		}
+	}
+}
+
 func TestClientThatIgnoresFlowControlIsCut(t *testing.T) {
 	frame := append([]byte{0, 0x40, 0, 0, 0, 0, 0, 0, 1}, make([]byte, 16<<10)...)
 	for _, waitsForUpdates := range []bool{true, false} {
@@ -80,7 +95,7 @@ func TestClientThatIgnoresFlowControlIsCut(t *testing.T) {
 		pipe.Close() // so that writes do not block
 		for range 3 {
 			for range connWindow / (16 << 10) {
-				c.Conn = recorded{pipe, bytes.NewReader(frame)}
+				c.Conn = recorded{pipe, bytes.NewReader(frame), len(frame)}
 				_, _ = c.Read(frame)
 			}
 			if waitsForUpdates {
@@ -100,7 +115,7 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frames []byte, piece uint8) {
 		b := budget.New(budget.Options{Memory: 200_000})
 		c, _ := replay(t, b, frames, 1+int(piece))
-		_ = c.countStream()
+		_ = c.countStream(nil)
 		c.Close()
 		if used := b.Usage().Used; used != (budget.Amounts{}) {
 			t.Errorf("%+v", used)

@@ -19,6 +19,7 @@
 //	pace.go     large answers take turns
 //	arrival.go  a request that is still arriving
 //	conn.go     connections of Serve
+//	backlog.go  what gRPC queues for a client that does not read
 //	secure.go   the certificates of their clients
 //	frames.go   finding the frames of HTTP/2 in their bytes
 //	http.go     calls through net/http

@@ -21,9 +21,9 @@ type frames struct {
 	skip    int  // bytes to ignore after those
 }
 
-// scan takes the next bytes of the connection.
-func (f *frames) scan(p []byte) {
-	for len(p) > 0 {
+// scan takes the next bytes of the connection while it may, and returns the rest.
+func (f *frames) scan(p []byte, may func(rest []byte) bool) []byte {
+	for len(p) > 0 && may(p) {
 		n := 1
 		switch {
 		case f.padded:
@@ -44,6 +44,7 @@ func (f *frames) scan(p []byte) {
 		}
 		p = p[n:]
 	}
+	return p
 }
 
 func (f *frames) begin() {

@@ -78,7 +78,7 @@ func New(o Options, more ...grpc.ServerOption) *Server {
 		grpc.MaxRecvMsgSize(o.MessageBytes), grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.WaitForHandlers(true), grpc.ForceServerCodecV2(codec{}), grpc.StreamInterceptor(s.streaming),
-		grpc.NumStreamWorkers(workers),
+		grpc.NumStreamWorkers(workers), grpc.WriteBufferSize(writeBuffer),
 		//lint:ignore SA1019 its successor is global, and would have answers compressed uncharged
 		grpc.RPCDecompressor(stillPacked{}),
 	}, more...)

@@ -33,7 +33,10 @@ func TestRandomFrames(t *testing.T) {
 			defer all.Wait()
 			for i, w := range ways {
 				random := rand.New(rand.NewPCG(seed, uint64(i)))
-				all.Go(func() { t.Run(w.name, func(t *testing.T) { newRig(t, w).withstand(random) }) })
+				all.Go(func() {
+					t.Run(w.name, func(t *testing.T) { newRig(t, w).withstand(random) })
+					t.Run(w.name+" unread", func(t *testing.T) { newSmallRig(t, w).holdsLittle(0, randomRounds(t, random)) })
+				})
 			}
 		})
 		if t.Failed() || time.Now().After(end) {

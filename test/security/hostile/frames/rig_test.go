@@ -36,14 +36,18 @@ type rig struct {
 	rpc       *clientv3.Client
 }
 
-func newRig(t *testing.T, w way) *rig {
+func newRig(t *testing.T, w way) *rig { return newRigWith(t, w, server.Options{}) }
+
+// newRigWith gives each process the flags and variables of base.
+func newRigWith(t *testing.T, w way, base server.Options) *rig {
 	g := &rig{t: t}
-	var o server.Options
+	o := base
 	if w.tls {
-		o = server.Secure(t)
+		o = server.Secure(t, base.Args...)
+		o.Env = base.Env
 	}
 	if w.proxy {
-		member := server.Start(t, server.Options{})
+		member := server.Start(t, base)
 		g.processes = append(g.processes, member)
 		proxy := server.Proxy("default=" + member.Peer)
 		o.Name, o.Bootstrap = proxy.Name, proxy.Bootstrap

@@ -1,0 +1,108 @@
+package rpcmeter
+
+import (
+	"bytes"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"pando/internal/guard/budget"
+	"pando/internal/wait"
+	"pando/test/harness/must"
+	"pando/test/harness/timing"
+)
+
+// link is a conn of which the test plays both gRPC and the client. It runs in virtual time.
+type link struct {
+	*conn
+	t      *testing.T
+	budget *budget.Budget
+	client net.Conn
+	sent   bytes.Buffer
+	framer *http2.Framer // writes to sent
+}
+
+func newLink(t *testing.T) *link {
+	l := &link{t: t, budget: budget.New(budget.Options{})}
+	own, client := net.Pipe()
+	s := &Server{options: Options{Budget: l.budget}, life: t.Context()}
+	l.conn, l.client, l.framer = s.newConn(recorded{own, &l.sent, 1 << 20}), client, http2.NewFramer(&l.sent, nil)
+	l.sent.WriteString(http2.ClientPreface)
+	return l
+}
+
+// startWrite begins to write a frame of so many bytes. The client reads it when finish is called.
+func (l *link) startWrite(stream uint32, size int) (finish func()) {
+	var frame bytes.Buffer
+	must.Succeed(l.t, http2.NewFramer(&frame, nil).WriteData(stream, false, make([]byte, size-len(l.out.head))))
+	go func() { _, _ = l.Write(frame.Bytes()) }()
+	synctest.Wait()
+	return func() {
+		must.Return(l.t)(l.client.Read(make([]byte, size)))
+		synctest.Wait()
+	}
+}
+
+func (l *link) read() { must.Return(l.t)(l.Read(make([]byte, 32<<10))) }
+
+func (l *link) call(id uint32) {
+	must.Succeed(l.t, l.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: []byte("head")}))
+}
+
+func TestReadingStopsUntilTheQueueIsEmpty(t *testing.T) {
+	for name, lastWrite := range map[string]int{"a short write": 100, "a full buffer and then nothing": writeBuffer} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := newLink(t)
+				for i := range uint32(2 * maxCostly) {
+					l.call(2*i + 1)
+				}
+				finish := l.startWrite(1, writeBuffer)
+				l.read()
+				resumed := make(chan struct{})
+				go func() {
+					l.read()
+					close(resumed)
+				}()
+				for _, size := range []int{writeBuffer, lastWrite} {
+					finish()
+					finish = l.startWrite(1, size)
+					timing.Hold(time.Minute)
+					if wait.Closed(resumed) {
+						t.Error("the reading has continued for a slow client")
+					}
+				}
+				finish()
+				<-resumed
+			})
+		})
+	}
+}
+
+// A download keeps the queue from ever being empty. The client's other calls must not notice that.
+func TestCallsContinueBesideADownload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLink(t)
+		finish := l.startWrite(1, writeBuffer)
+		for id := uint32(3); id < 6*maxCostly; id += 2 {
+			l.call(id)
+			l.read()
+			must.Succeed(t, l.countStream([]string{"application/grpc"}))
+			finish()
+			finish = l.startWrite(id, writeBuffer)
+			must.Succeed(t, l.framer.WriteRSTStream(id, http2.ErrCodeCancel))
+			l.read()
+			if n := l.budget.Usage().Used.Streams; n != 1 {
+				t.Fatalf("%d streams count, want only the one that was reset last", n)
+			}
+		}
+		finish()
+		l.startWrite(1, 100)()
+		if n := l.budget.Usage().Used.Streams; n != 0 {
+			t.Errorf("%d streams count although the queue is empty", n)
+		}
+	})
+}
