@@ -70,7 +70,7 @@ var kinds = []struct {
 }{
 	{"invalid content type", func(f *flood) { f.call("content-type", long) }},
 	{"invalid content type and reset", func(f *flood) { f.reset(f.call("content-type", long)) }},
-	{"invalid method", func(f *flood) { f.call(":method", long) }},
+	{"wrong method", func(f *flood) { f.call(":method", strings.Repeat("X", len(long))) }},
 	{"invalid binary header", func(f *flood) { f.call("x-bin", long) }},
 	{"invalid timeout", func(f *flood) { f.call("grpc-timeout", long) }},
 	{"expired with a long content type", func(f *flood) {
