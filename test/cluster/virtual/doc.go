@@ -9,8 +9,9 @@
 // leases.
 //
 // TestLostDisks runs a seeded sample of a table of 810 ways to lose one disk, and -cells 90 runs all.
-// TestReverts starts members on earlier images of their disks, and runs all its cells with the tag full. A
-// scenario that only cuts links, stops members and waits belongs in this package.
+// TestReverts starts members on earlier images of their disks, and TestRevertsToAMemoryImage resumes a
+// frozen process. Both run all their cells with the tag full. A scenario that only cuts links, stops
+// members and waits belongs in this package.
 //
 // A seed repeats the faults, but not the scheduling. PANDO_TEST_SEED is the first seed, and -lives says
 // how many follow:

@@ -57,7 +57,11 @@ func (m *Monitor) admit(ctx context.Context, sender peer.Member) error {
 	if !running || m.links.Routes()[sender.ID] != nil {
 		return nil
 	}
-	if votesAlone(m.member) && !self.Blank { // nobody can have joined without this member
+	// Nobody can have joined without a sole voter. But if a higher term has deposed that voter, it may
+	// be a resumed memory image, whose cluster has continued from a copy.
+	status := m.member.Status()
+	deposed := status.Leader == 0 && !status.LeaderSince.IsZero()
+	if votesAlone(m.member) && !self.Blank && !deposed {
 		return nil
 	}
 	err := errors.New("no member of this cluster answers at its peer URLs")

@@ -101,6 +101,9 @@ func (h *Host) Kill() {
 	h.Reset()
 }
 
+// Revive undoes Kill, as for a machine that resumes from a memory image. The host takes its name back.
+func (h *Host) Revive() { h.n.change(func() { h.dead, h.n.hosts[h.name] = false, h }) }
+
 // Listen implements host.Network.
 func (h *Host) Listen(address string) net.Listener {
 	l := inbox.New()
