@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"fmt"
+	"math"
 
 	"go.uber.org/zap"
 
@@ -29,6 +30,10 @@ func (s *Start) Unreplicated(index, term uint64) *Position {
 	}
 	if err := file.Write(fmt.Sprintf(format, since.Index, term, since.Entry)); err != nil {
 		s.log.Warn("cannot record that this member starts without its replicas", zap.Error(err))
+	}
+	// With etcd's flags only entries count, because v2 indexes can differ after a move: see store.Store.AlignIndex.
+	if !s.Config.SelfManaged() {
+		since.Index = math.MaxUint64
 	}
 	return &since
 }
