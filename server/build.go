@@ -430,6 +430,7 @@ func (p *parts) serve() {
 	p.run(p.links.ReportAbsences)
 	p.run(p.awaitConnection)
 	p.run(p.announceStart)
+	p.run(func(ctx context.Context) { p.member.SettleMemberList(ctx, p.links.Active) })
 	p.run(p.watchEngine)
 	p.run(p.watchDisks)
 	p.run(func(ctx context.Context) { p.check(p.open(ctx)) })

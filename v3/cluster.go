@@ -47,6 +47,14 @@ func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest)
 	return &pb.MemberListResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
 }
 
+// listAfterChange returns the member list for the response to a change.
+func (c *clusterServer) listAfterChange(ctx context.Context) []*pb.Member {
+	if starting, ok := c.member.(ability.FailoverServer); ok {
+		_ = starting.AwaitMemberList(ctx) // the change has succeeded in any case
+	}
+	return c.member.MembersV3()
+}
+
 // MemberAdd adds a member. Each begins as a learner. The answer says so only if the client asked for
 // one, because any other votes as soon as it has caught up.
 func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
@@ -62,7 +70,7 @@ func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	answer := &pb.MemberAddResponse{Header: c.header(0), Members: c.member.MembersV3()}
+	answer := &pb.MemberAddResponse{Header: c.header(0), Members: c.listAfterChange(ctx)}
 	if i := indexOf(answer.Members, id); i >= 0 {
 		answer.Member = answer.Members[i]
 		answer.Member.IsLearner = answer.Member.IsLearner && r.IsLearner
@@ -79,7 +87,7 @@ func (c *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequ
 	if err := c.member.UpdateMemberV3(ctx, r.ID, peerURLs); err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.MemberUpdateResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
+	return &pb.MemberUpdateResponse{Header: c.header(0), Members: c.listAfterChange(ctx)}, nil
 }
 
 // MemberRemove removes a member for good.
@@ -88,7 +96,7 @@ func (c *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 		return nil, asStatus(err)
 	}
 	// A member that has removed itself may never apply that change.
-	others := slices.DeleteFunc(slices.Clone(c.member.MembersV3()), func(m *pb.Member) bool { return m.ID == r.ID })
+	others := slices.DeleteFunc(slices.Clone(c.listAfterChange(ctx)), func(m *pb.Member) bool { return m.ID == r.ID })
 	return &pb.MemberRemoveResponse{Header: c.header(0), Members: others}, nil
 }
 

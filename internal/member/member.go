@@ -53,6 +53,8 @@ type Member struct {
 	life          context.Context // ends when the member begins to stop
 	wg            sync.WaitGroup  // Close waits for it
 	guarded, open chan struct{}   // closed at those stages
+	started       time.Time       // when Start returned
+	listSettled   chan struct{}   // see SettleMemberList
 	ruleTurn      chan struct{}   // holds a token while an overtaken change of the rules is proposed again
 	observer      observer
 	noQuorum      atomic.Pointer[string] // see SetNoQuorum
@@ -68,7 +70,7 @@ func New(ctx context.Context, o Options) *Member {
 		Options: o, Compat: &compat.Cluster{Store: o.Store}, life: ctx,
 		guarded: make(chan struct{}), open: make(chan struct{}), ruleTurn: make(chan struct{}, 1),
 		observer: observer{Metrics: o.Metrics}, lockout: lockout{dir: o.Config.SnapDir, log: o.Log},
-		lockoutEtcd2: lockout{dir: filepath.Dir(o.Config.SnapDir), log: o.Log},
+		lockoutEtcd2: lockout{dir: filepath.Dir(o.Config.SnapDir), log: o.Log}, listSettled: make(chan struct{}),
 	}
 }
 
@@ -103,6 +105,7 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 		m.collector.end()
 	})
 	m.wg.Go(m.releaseGarbage)
+	m.started = time.Now()
 	return nil
 }
 

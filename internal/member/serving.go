@@ -3,10 +3,12 @@ package member
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"pando/internal/member/outcome"
 	"pando/internal/wait"
+	"pando/store"
 )
 
 // A member that cannot serve a request, and knows that another member leads, refuses at once and
@@ -126,14 +128,54 @@ func (m *Member) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// AwaitMemberList waits until the member list can lead clients to the cluster. The list of a member
-// that has not caught up may be empty, or lack client URLs. A new cluster without a leader has no
-// better list.
+// listPatience is how long the member list waits for a first election, or for this member's first record.
+// It stays below the 5 s that many clients wait, because scripts read the list of a founder without a quorum.
+func (m *Member) listPatience() time.Duration { return min(3*m.Config.Election, 4*time.Second) }
+
+func (m *Member) published() bool { return len(m.Record().ClientURLs) > 0 }
+
+// SettleMemberList ends the waits in AwaitMemberList once this member has published its client URLs.
+// Other new members publish at about the same time, and get three heartbeats if they are connected.
+func (m *Member) SettleMemberList(ctx context.Context, connected func(id uint64) bool) {
+	defer close(m.listSettled)
+	if !wait.For(ctx, m.Replayed()) || m.published() {
+		return
+	}
+	wait.For(ctx, m.Ready())
+	poll(ctx, m.listPatience(), m.published)
+	expected := func(other store.Member) bool { return len(other.ClientURLs) == 0 && connected(other.ID) }
+	poll(ctx, 3*m.Config.Heartbeat, func() bool { return !slices.ContainsFunc(m.View().Members(), expected) })
+}
+
+// poll waits for a condition, but no longer than limit.
+func poll(ctx context.Context, limit time.Duration, holds func() bool) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for !holds() && ctx.Err() == nil {
+		wait.Sleep(ctx, 5*time.Millisecond)
+	}
+}
+
+// AwaitMemberList waits until the member list can lead clients to the cluster, because many clients read
+// it only once. The list of a member that has not caught up may be empty, or lack client URLs. A new
+// cluster that stays without a leader has no better list.
 func (m *Member) AwaitMemberList(ctx context.Context) error {
-	unpublished := len(m.Record().ClientURLs) == 0
-	incomplete := len(m.View().Members()) == 0 || (unpublished && m.CatchingUp())
+	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
+	defer cancel()
+	if !m.published() {
+		young, cancel := context.WithDeadline(ctx, m.started.Add(m.listPatience()))
+		defer cancel()
+		wait.For(young, m.listSettled)
+	}
+	incomplete := len(m.View().Members()) == 0 || (!m.published() && m.CatchingUp())
 	if incomplete && m.AwaitOpen(ctx) != nil {
 		return outcome.ErrCatchingUp
+	}
+	if wait.Closed(m.Ready()) {
+		wait.For(ctx, m.listSettled)
+	}
+	if !m.published() && m.life.Err() != nil {
+		return outcome.ErrStopped
 	}
 	return nil
 }

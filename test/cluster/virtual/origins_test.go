@@ -74,14 +74,21 @@ func beginWithOne(c *cluster, early func()) {
 	c.grow()
 }
 
-func beginByDiscovery(c *cluster, early func()) {
+// planDiscovery starts a discovery service, and gives three founders its URL.
+func planDiscovery(c *cluster) {
 	service := c.founders(1)[0]
 	c.members = nil
 	service.start()
 	service.insist("PUT", "/v2/keys/token/_config/size?value=3", "", `"set"`)
-	var starting sync.WaitGroup // each start waits for the other members
 	for _, m := range c.founders(3) {
 		m.bootstrap = []string{"--discovery", service.clientURL() + "/v2/keys/token"}
+	}
+}
+
+func beginByDiscovery(c *cluster, early func()) {
+	planDiscovery(c)
+	var starting sync.WaitGroup // each start waits for the other members
+	for _, m := range c.members {
 		starting.Go(func() { _ = m.tryStart() }) // recover reports a failure
 	}
 	starting.Wait()
