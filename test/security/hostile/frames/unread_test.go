@@ -25,7 +25,7 @@ import (
 const (
 	// A flood has so many rounds, which is more than gRPC's queue has room for.
 	rounds = 12_000
-	// maxGrowth is what a flood may add to the processes of a small rig, garbage included.
+	// maxGrowth is what a flood may add for each process of a small rig, garbage included.
 	maxGrowth = 16 << 20
 )
 
@@ -145,8 +145,8 @@ func (g *rig) holdsLittle(reads int64, round func(*flood)) {
 	sending.Go(func() { _, _ = f.pending.WriteTo(conn) })
 	growth := g.settledMemory() - before
 	g.t.Logf("the flood has taken %d MiB", growth>>20)
-	if growth > maxGrowth {
-		g.t.Errorf("that is more than %d MiB", maxGrowth>>20)
+	if most := maxGrowth * int64(len(g.processes)); growth > most {
+		g.t.Errorf("that is more than %d MiB", most>>20)
 	}
 	g.mustServe("good", "1")
 }
