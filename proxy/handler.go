@@ -42,7 +42,9 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if isRPC(r) && linksOf(r.Context()) != nil {
 		forward = p.forwardRPC // a stream's requests come whenever its client likes
 	} else if r.ContentLength != 0 {
-		r.Body = newPacedBody(w, r.Body, p.pace)
+		body := newPacedBody(w, r.Body, p.pace)
+		defer body.detach()
+		r.Body = body
 	}
 	if isWatch(r) {
 		ctx, cancel := context.WithCancel(r.Context())

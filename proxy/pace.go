@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"pando/internal/conn/pace"
@@ -22,9 +23,11 @@ const (
 // long as it likes: a watch's body must not end the watch.
 type pacedBody struct {
 	io.ReadCloser
-	c    *http.ResponseController
 	pace time.Duration // for each piece
 	left int           // of the piece
+
+	mu sync.Mutex
+	c  *http.ResponseController // nil after detach
 }
 
 func newPacedBody(w http.ResponseWriter, body io.ReadCloser, pace time.Duration) *pacedBody {
@@ -47,7 +50,21 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 }
 
 // deadline does nothing on what is no connection.
-func (b *pacedBody) deadline(t time.Time) { _ = b.c.SetReadDeadline(t) }
+func (b *pacedBody) deadline(t time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.c != nil {
+		_ = b.c.SetReadDeadline(t)
+	}
+}
+
+// detach is called before the handler returns. The transport may still be reading the body then, and
+// the response writer of HTTP/2 panics if it is used after its handler.
+func (b *pacedBody) detach() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.c = nil
+}
 
 // pacedWriter cuts a client that does not take what there is for it: otherwise it would hold two connections for ever.
 // Between pieces nothing is timed.
