@@ -117,6 +117,9 @@ func (p *Proxy) tryInTurn(r *http.Request) (*http.Response, error) {
 			p.endpoints.noteAbandoned(e, r, began)
 			return nil, err
 		}
+		if errors.Is(err, errInvalidRequest) {
+			return nil, err
+		}
 		if broken := new(bodyError); errors.As(err, &broken) {
 			return nil, broken
 		}
@@ -169,6 +172,9 @@ func (p *Proxy) try(r *http.Request, e *endpoint) (resp *http.Response, sent boo
 		out.Body = body
 	}
 	resp, err = p.transport.RoundTrip(out)
+	if err != nil && !s.valid.Load() {
+		err = errInvalidRequest
+	}
 	if broken := body.broken.Load(); err != nil && broken != nil {
 		err = broken
 	}
@@ -199,6 +205,9 @@ func (b *passedBody) Read(p []byte) (int, error) {
 
 func (b *passedBody) Close() error { return nil }
 
+// errInvalidRequest is for what a port accepts and the transport refuses. No member is to blame.
+var errInvalidRequest = errors.New("proxy: the request has an invalid method, header or trailer")
+
 // bodyError says that a request failed because of its client: no member is to blame.
 type bodyError struct{ error }
 
@@ -210,6 +219,8 @@ func (p *Proxy) refuse(w http.ResponseWriter, r *http.Request, err error) {
 		writeMessage(w, http.StatusServiceUnavailable, err)
 	case errors.Is(err, errNoAnswer):
 		writeMessage(w, http.StatusBadGateway, err)
+	case errors.Is(err, errInvalidRequest):
+		writeMessage(w, http.StatusBadRequest, err)
 	case errors.Is(err, errQuietKey):
 		writeMessage(w, http.StatusGatewayTimeout, err)
 	case p.watches.Err() != nil && waitsForValue(r):

@@ -327,6 +327,22 @@ func TestTunnelIsRefused(t *testing.T) {
 	}
 }
 
+// HTTP/2 lets any method in, and both versions any name of a trailer.
+func TestInvalidRequestCostsNoMember(t *testing.T) {
+	p, _ := start(t, nil, newBackend(t, ok).url)
+	for _, spoil := range []func(*http.Request){
+		func(r *http.Request) { r.Method = `"` },
+		func(r *http.Request) { r.Trailer = http.Header{"a b": nil} },
+	} {
+		r, w := httptest.NewRequest("GET", "/v2/keys/k", nil), httptest.NewRecorder()
+		spoil(r)
+		p.ServeHTTP(w, r)
+		if w.Code != http.StatusBadRequest || len(p.endpoints.available()) != 1 {
+			t.Errorf("%d %s, and %d members are available", w.Code, w.Body, len(p.endpoints.available()))
+		}
+	}
+}
+
 type recorder struct {
 	header http.Header
 	status int

@@ -79,6 +79,8 @@ func (c *memberConn) Write(b []byte) (int, error) {
 // sending finds out whether anything of a request was sent. net/http has one request at a time on a connection, may take
 // another connection when nothing could be written to the first, and has ended its writing when it returns an error.
 type sending struct {
+	valid atomic.Bool // the transport has accepted the request, and asked for a connection
+
 	mu     sync.Mutex
 	conn   *memberConn
 	before int64 // what had been written to conn
@@ -87,7 +89,8 @@ type sending struct {
 
 // trace returns a request that s watches.
 func (s *sending) trace(r *http.Request) *http.Request {
-	return r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+	getConn := func(string) { s.valid.Store(true) }
+	return r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{GetConn: getConn, GotConn: func(got httptrace.GotConnInfo) {
 		c := got.Conn
 		if secure, ok := c.(interface{ NetConn() net.Conn }); ok { // a *tls.Conn, or what has one
 			c = secure.NetConn()
