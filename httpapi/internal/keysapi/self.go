@@ -29,6 +29,7 @@ const (
 type self struct {
 	ip    netip.Addr
 	names map[string]string // NAME → its key, clean
+	files []string          // the paths of the mappings in names
 	asked string            // the NAME in the request; "" for all names
 	from  uint64            // the index from which a watch shows events of those keys
 }
@@ -140,6 +141,7 @@ func whoIs(v *store.View, ip netip.Addr) *self {
 			}
 			if _, known := who.names[child.Name()]; !known {
 				who.names[child.Name()] = path.Clean("/" + key)
+				who.files = append(who.files, dir+"/"+child.Name())
 			}
 		}
 	}
@@ -215,6 +217,15 @@ func (s *self) isMappedBy(storePath string) bool {
 		}
 	}
 	return false
+}
+
+// lostMapping reports whether a directory has replaced one of the client's mappings. A refresh does
+// that without an event.
+func (s *self) lostMapping(v *store.View) bool {
+	return slices.ContainsFunc(s.files, func(file string) bool {
+		n, _ := v.Lookup(file)
+		return n != nil && n.Dir()
+	})
 }
 
 // shown turns a path in the store into the path that this client sees. Both begin with wire.KeysPrefix.

@@ -251,3 +251,14 @@ func TestSelfStreamEndsWithItsMapping(t *testing.T) {
 }
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+
+// As in etcd, a refresh can replace a file by a directory, and no watcher gets an event for that.
+func TestSelfStreamEndsWithoutAnEvent(t *testing.T) {
+	g := mapped(t)
+	stream := apitest.Dial(t, g.Listen(t)).Get("/v2/self/host?wait=true&recursive=true&stream=true").Body
+	g.Request("PUT", "/v2/keys/_self/127.0.0.1/host", "dir=true&refresh=true&ttl=600")
+	g.Request("PUT", "/v2/keys/web/1/port", "value=after")
+	if got, _ := bufio.NewReader(stream).ReadString('\n'); got != "" {
+		t.Errorf("the stream has %s", got)
+	}
+}

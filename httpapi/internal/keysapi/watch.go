@@ -138,14 +138,24 @@ type watchResponse struct {
 // withholds reports whether the client has lost the right to see an event since the watch began.
 // The watch ends there, and the client's next request is decided anew.
 func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
-	if wr.permit != nil && wr.permit.renew(wr.Handler) != nil {
+	if !wr.mayRead(e) {
 		return true
 	}
-	now, key := wr.gate.Guard.Now(), wire.ClientKey(e.Node.Key)
-	if wr.permit == nil && now.HidesFromV2(key, false) {
+	// A slow watch can reach the events of a share after that share has ended.
+	return e.Index() < wr.gate.Guard.Now().ClosedInV2(wire.ClientKey(e.Node.Key), false)
+}
+
+// mayRead judges an event by the present rights, shares and mappings.
+func (wr *watchResponse) mayRead(e *eventhistory.Event) bool {
+	switch {
+	case wr.permit != nil:
+		return wr.permit.renew(wr.Handler) == nil
+	case wr.gate.Guard.Now().HidesFromV2(wire.ClientKey(e.Node.Key), false):
+		return false
+	case withinPath(e.Node.Key, selfPrefix): // the client learns at most that its mapping has changed
 		return true
 	}
-	return e.Index() < now.ClosedInV2(key, false) // a slow watch can reach a share after its end
+	return !wr.marks.self.lostMapping(wr.server.View())
 }
 
 func (wr *watchResponse) close() {
