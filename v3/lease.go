@@ -3,7 +3,9 @@ package v3
 import (
 	"context"
 	"errors"
+	"iter"
 	"math"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/auth"
@@ -49,8 +51,8 @@ func (l *leaseServer) open(ctx context.Context) error {
 	return nil
 }
 
-// mayReadKeys allows a user who may read each key of the leases. A lease may be nil.
-func mayReadKeys(leases ...*lease.Lease) rule {
+// mayReadKeys allows a user who may read each of the keys.
+func mayReadKeys(keys iter.Seq[string]) rule {
 	return func(users auth.AuthStore, who *auth.AuthInfo) error {
 		if isRoot(users, who) == nil {
 			return nil
@@ -58,17 +60,24 @@ func mayReadKeys(leases ...*lease.Lease) rule {
 		if err := isKnown(users, who); err != nil {
 			return err
 		}
-		for _, found := range leases {
-			if found == nil {
-				continue
-			}
-			for _, key := range found.Keys() {
-				if err := users.IsRangePermitted(who, []byte(key), nil); err != nil {
-					return err
-				}
+		for key := range keys {
+			if err := users.IsRangePermitted(who, []byte(key), nil); err != nil {
+				return err
 			}
 		}
 		return nil
+	}
+}
+
+func keysOf(leases []*lease.Lease) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, found := range leases {
+			for _, key := range found.Keys() {
+				if !yield(key) {
+					return
+				}
+			}
+		}
 	}
 }
 
@@ -87,21 +96,22 @@ func (l *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 		return nil, asStatus(err)
 	}
 	found := l.db.Lessor().Find(r.ID)
-	may := rule(isKnown)
-	if r.Keys {
-		may = mayReadKeys(found)
+	var keys []string // are read once, because keys come and go while they are checked
+	if r.Keys && found != nil {
+		keys = found.Keys()
 	}
-	if err := l.authorizer.permitted(ctx, may, nothing); err != nil {
+	if err := l.authorizer.permitted(ctx, mayReadKeys(slices.Values(keys)), nothing); err != nil {
 		return nil, asStatus(err)
 	}
 	if found == nil { // it has ended just now
 		return answer, nil
 	}
 	answer.TTL, answer.GrantedTTL = seconds, found.TTL()
-	if r.Keys {
-		for _, key := range found.Keys() {
-			answer.Keys = append(answer.Keys, []byte(key))
-		}
+	for _, key := range keys {
+		answer.Keys = append(answer.Keys, []byte(key))
+	}
+	if err := l.authorizer.guardShares(ctx, answer); err != nil {
+		return nil, err
 	}
 	return answer, nil
 }
@@ -115,7 +125,7 @@ func (l *leaseServer) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest)
 	}
 	if err == nil {
 		all := l.db.Lessor().Leases()
-		if err := l.authorizer.permitted(ctx, mayReadKeys(all...), nothing); err != nil {
+		if err := l.authorizer.permitted(ctx, mayReadKeys(keysOf(all)), nothing); err != nil {
 			return nil, asStatus(err)
 		}
 		for _, found := range all {

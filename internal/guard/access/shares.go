@@ -62,6 +62,8 @@ func (s Shares) ReachedBy(message any, keysOf func(lease int64) []string) bool {
 		return leased(m.ID)
 	case *pb.LeaseTimeToLiveRequest:
 		return m.Keys && leased(m.ID)
+	case *pb.LeaseTimeToLiveResponse:
+		return slices.ContainsFunc(m.Keys, func(key []byte) bool { return s.Overlap(key, nil) })
 	case *pb.SnapshotRequest, *pb.SnapshotResponse, *pb.HashRequest, *pb.HashKVRequest:
 		return len(s) > 0
 	}

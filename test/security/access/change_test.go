@@ -5,7 +5,10 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -79,5 +82,41 @@ func TestV2WatchEndsWithItsRight(t *testing.T) {
 		if seen, _ := io.ReadAll(w); strings.Contains(string(seen), "secret") != (login == root2) {
 			t.Errorf("%q sees %q", login, seen)
 		}
+	}
+}
+
+// Root keeps attaching a key to a lease, and detaching it. A user who may not read that key is either
+// refused the lease's keys, or gets them without it.
+func TestKeysOfALeaseBesideAnAttachment(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.protect("v3")
+	root, ann := g.v3(root3), g.v3(ann3)
+	lease, err := root.Grant(g.ctx, 6000)
+	g.ok(nil, err)
+	var puts []clientv3.Op
+	for i := range 100 { // the server takes a while to check them
+		puts = append(puts, clientv3.OpPut(fmt.Sprint("/", i), "", clientv3.WithLease(lease.ID)))
+	}
+	g.ok(root.Txn(g.ctx).Then(puts...).Commit())
+
+	var rootIsDone atomic.Bool
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	defer rootIsDone.Store(true)
+	reader.Go(func() {
+		for !rootIsDone.Load() && !t.Failed() {
+			answer, err := ann.TimeToLive(g.ctx, lease.ID, clientv3.WithAttachedKeys())
+			if err != nil {
+				g.denied(nil, err)
+			} else if len(answer.Keys) != len(puts) {
+				t.Errorf("ann gets %d keys, but may read only %d", len(answer.Keys), len(puts))
+			}
+		}
+	})
+	for range 100 {
+		g.ok(root.Put(g.ctx, "secret", "", clientv3.WithLease(lease.ID)))
+		g.ok(root.Delete(g.ctx, "secret"))
 	}
 }
