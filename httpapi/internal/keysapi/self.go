@@ -175,14 +175,13 @@ func (s *self) mappingDirs() []string {
 func (s *self) targets(name, below string, recursive bool) []eventhistory.Target {
 	all := []eventhistory.Target{{Path: selfPrefix, Recursive: true}}
 	for mapped, key := range s.names {
-		if name != "" && name != mapped {
-			continue
+		if name == "" || name == mapped {
+			all = append(all, eventhistory.Target{Path: path.Join(wire.KeysPrefix, key, below), Recursive: recursive || name == ""})
 		}
-		all = append(all, eventhistory.Target{Path: path.Join(wire.KeysPrefix, key, below), Recursive: recursive || name == ""})
-		if strings.HasPrefix(mapped, "_") { // a recursive target skips hidden names
-			for _, dir := range s.mappingDirs() {
-				all = append(all, eventhistory.Target{Path: dir + "/" + mapped})
-			}
+	}
+	for _, file := range s.files {
+		if strings.HasPrefix(path.Base(file), "_") { // a recursive target skips hidden names
+			all = append(all, eventhistory.Target{Path: file})
 		}
 	}
 	return all
@@ -219,12 +218,18 @@ func (s *self) isMappedBy(storePath string) bool {
 	return false
 }
 
-// lostMapping reports whether a directory has replaced one of the client's mappings. A refresh does
-// that without an event.
+// lostMapping reports whether one of the client's mappings has ended without an event for the watch.
+// A refresh can replace a mapping by a directory, and a more specific mapping can override a hidden name.
 func (s *self) lostMapping(v *store.View) bool {
 	return slices.ContainsFunc(s.files, func(file string) bool {
 		n, _ := v.Lookup(file)
-		return n != nil && n.Dir()
+		switch {
+		case n == nil: // the event of the removal will end the watch
+			return false
+		case n.Dir():
+			return true
+		}
+		return n.Hidden() && !slices.Contains(whoIs(v, s.ip).files, file)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/httpapi"
+	"pando/internal/guard/budget"
 	"pando/test/harness/apitest"
 )
 
@@ -216,8 +217,8 @@ func TestSelfStreamEndsWithItsMapping(t *testing.T) {
 	for _, c := range []struct{ client, name, mapping, method, key string }{
 		{"10.1.0.1", "_me", "10.1.0.1", "DELETE", "10.1.0.1/_me"},
 		{"10.1.0.1", "_me", "10.1.0.0/24", "DELETE", "10.1.0.0/24/_me"},
-		{"10.1.0.1", "_me", "10.1.0.0/24", "PUT", "10.1.0.1/_me?value=/motd"},
-		{"10.1.0.1", "_me", "10.1.0.0/16", "PUT", "10.1.0.0/24/_me?value=/motd"},
+		{"10.1.0.1", "_me", "10.1.0.0/24", "PUT", "10.1.0.0/24/_me?value=/motd"},
+		{"10.1.0.1", "me", "10.1.0.0/16", "PUT", "10.1.0.0/24/me?value=/motd"},
 		{"10.1.0.1", "me", "10.1.0.0/24", "expire", "10.1.0.0"},
 		{"10.1.0.1", "me", "10.1.0.0/24", "expire", "10.1.0.0/24"},
 		{"10.1.0.1", "me", "10.1.0.1", "expire", "10.1.0.1"},
@@ -252,13 +253,27 @@ func TestSelfStreamEndsWithItsMapping(t *testing.T) {
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
-// As in etcd, a refresh can replace a file by a directory, and no watcher gets an event for that.
+// No watcher gets an event for a refresh, or for a hidden key that it has not named.
 func TestSelfStreamEndsWithoutAnEvent(t *testing.T) {
-	g := mapped(t)
-	stream := apitest.Dial(t, g.Listen(t)).Get("/v2/self/host?wait=true&recursive=true&stream=true").Body
-	g.Request("PUT", "/v2/keys/_self/127.0.0.1/host", "dir=true&refresh=true&ttl=600")
-	g.Request("PUT", "/v2/keys/web/1/port", "value=after")
-	if got, _ := bufio.NewReader(stream).ReadString('\n'); got != "" {
-		t.Errorf("the stream has %s", got)
+	for _, change := range []string{"127.0.0.0/8/_me?dir=true&refresh=true&ttl=600", "127.0.0.1/_me?value=/motd"} {
+		g := mapped(t)
+		g.Request("PUT", "/v2/keys/_self/127.0.0.0/8/_me", "value=/web/1")
+		stream := apitest.Dial(t, g.Listen(t)).Get("/v2/self/_me?wait=true&recursive=true&stream=true").Body
+		g.Request("PUT", "/v2/keys/_self/"+change, "")
+		g.Request("PUT", "/v2/keys/web/1/port", "value=after")
+		if got, _ := bufio.NewReader(stream).ReadString('\n'); got != "" {
+			t.Errorf("after %s, the stream has %s", change, got)
+		}
+	}
+}
+
+// A hidden name could be mapped in 130 directories of an IPv6 client. Its watch must not pay for them all.
+func TestWatchOfAHiddenNameIsCheap(t *testing.T) {
+	watches := budget.New(budget.Options{})
+	g := apitest.NewRig(t, httpapi.Options{Budget: watches, Self: &httpapi.Self{TrustedProxies: loopback}})
+	g.Request("PUT", "/v2/keys/_self/::/0/_me", "value=/web")
+	subscribe(t, g, "/v2/self?wait=true", "X-Forwarded-For: 2001:db8::1\r\n")
+	if cost := watches.Usage().Used.Watchers; cost != 1 {
+		t.Errorf("the watch counts as %d", cost)
 	}
 }
