@@ -146,3 +146,11 @@ func (p *permit) renew(h *Handler) error {
 	}
 	return err
 }
+
+// coversShares reports whether the client could watch its keys if they were all shared.
+func (p *permit) coversShares(h *Handler) bool {
+	v := h.server.View()
+	now := h.gate.Guard.At(v)
+	now.Shares = access.Shares{""} // the root
+	return p.check(context.Background(), h.gate.Guard, v, now) == nil
+}

@@ -141,8 +141,11 @@ func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
 	if !wr.mayRead(e) {
 		return true
 	}
-	// A slow watch can reach the events of a share after that share has ended.
-	return e.Index() < wr.gate.Guard.Now().ClosedInV2(wire.ClientKey(e.Node.Key), false)
+	if e.Index() >= wr.gate.Guard.Now().ClosedInV2(wire.ClientKey(e.Node.Key), false) {
+		return false
+	}
+	// The watch has reached an event of a share after the end of that share.
+	return wr.permit == nil || !wr.permit.coversShares(wr.Handler)
 }
 
 // mayRead judges an event by the present rights, shares and mappings.

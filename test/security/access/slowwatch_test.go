@@ -20,12 +20,21 @@ func TestSlowWatchDoesNotReadAnEndedShare(t *testing.T) {
 	g.want(200, stranger, "PUT /v2/shares/opens-v3")
 	g.want(200, stranger, "DELETE /v2/shares/opens-v3")
 	g.protect("both")
-	streams := map[string]io.Reader{}
-	for _, path := range []string{"keys/?", "self/all?", "keys/?only=/bulk/&only=/last&"} {
-		response, err := g.open(stranger, "GET /v2/"+path+"wait=true&recursive=true&stream=true")
+	watches := []struct {
+		login, path      string
+		secret, complete bool
+		stream           io.Reader
+	}{
+		{login: stranger, path: "keys/?"},
+		{login: stranger, path: "self/all?"},
+		{login: stranger, path: "keys/?only=/bulk/&only=/last&", complete: true},
+		{login: ann2, path: "keys/?", secret: true, complete: true}, // she could read the share
+	}
+	for i, w := range watches {
+		response, err := g.open(w.login, "GET /v2/"+w.path+"wait=true&recursive=true&stream=true")
 		g.ok(nil, err)
 		defer response.Body.Close()
-		streams[path] = response.Body
+		watches[i].stream = response.Body
 	}
 	for i := range 48 { // more than the sockets' buffers hold
 		g.want(201, root2, fmt.Sprintf("PUT /v2/raw/bulk/%d?noValueOnSuccess=true %s", i, strings.Repeat("x", 256<<10)))
@@ -35,17 +44,16 @@ func TestSlowWatchDoesNotReadAnEndedShare(t *testing.T) {
 	g.want(200, root2, "DELETE /v2/shares/sh?keep=v3")
 	g.want(201, root2, "PUT /v2/keys/last value=1")
 
-	for path, stream := range streams {
-		events, complete := bufio.NewScanner(stream), false
+	for _, w := range watches {
+		var secret, complete bool
+		events := bufio.NewScanner(w.stream)
 		events.Buffer(nil, 1<<20)
 		for !complete && events.Scan() {
-			if strings.Contains(events.Text(), "/sh/k") {
-				t.Errorf("%s delivers %s", path, events.Text())
-			}
+			secret = secret || strings.Contains(events.Text(), "/sh/k")
 			complete = strings.Contains(events.Text(), "/last")
 		}
-		if avoidsShare := strings.Contains(path, "only"); complete != avoidsShare {
-			t.Errorf("%s reaches the last write: %t", path, complete)
+		if secret != w.secret || complete != w.complete {
+			t.Errorf("%s as %q: shows the shared key: %t; reaches the last write: %t", w.path, w.login, secret, complete)
 		}
 	}
 }
