@@ -3,7 +3,7 @@ package rpcmeter
 import "time"
 
 const (
-	maxCostly      = 100 // see backlog.costly
+	maxCostly      = 100 // for backlog.costly and backlog.resets together
 	maxContentType = 100 // bytes; a refusal repeats the call's content type
 	// gRPC writes less than writeBuffer only when its queue is empty. After a full buffer, the queue
 	// counts as empty if no write follows within writerPatience.
@@ -14,6 +14,7 @@ const (
 // backlog estimates what waits in the queue of gRPC's writer. gRPC reads on until 10,000 replies are
 // queued, whatever their size. A lower limit for all replies would deadlock with a busy client that
 // has such a limit too. So only frames that a correct client sends rarely make the reading stop.
+// The backlog is not charged to the budget, so it costs other clients nothing.
 type backlog struct {
 	// costly counts the SETTINGS frames and the malformed calls since the queue was empty. Each may
 	// hold many kilobytes. A call counts as malformed until it reaches chargeStream.
@@ -25,7 +26,7 @@ type backlog struct {
 	busyUntil time.Time // zero unless the last write was a full buffer
 }
 
-func (b *backlog) hasRoom() bool  { return b.costly < maxCostly }
+func (b *backlog) hasRoom() bool  { return b.costly+len(b.resets) < maxCostly }
 func (b *backlog) isBehind() bool { return b.writing || time.Until(b.busyUntil) > 0 }
 
 // awaitRoom waits until the client has read its backlog, or the write has failed.
@@ -37,7 +38,7 @@ func (c *conn) awaitRoom() {
 		time.Sleep(pause)
 		c.mu.Lock()
 		if !c.backlog.isBehind() {
-			c.clearBacklog()
+			c.backlog = backlog{}
 		}
 	}
 }
@@ -47,13 +48,8 @@ func (c *conn) wrote(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n < writeBuffer {
-		c.clearBacklog()
+		c.backlog = backlog{}
 		return
 	}
 	c.backlog.writing, c.backlog.busyUntil = false, time.Now().Add(writerPatience)
-}
-
-func (c *conn) clearBacklog() {
-	c.backlog = backlog{}
-	c.uncountStreams()
 }

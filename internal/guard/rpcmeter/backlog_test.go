@@ -95,14 +95,34 @@ func TestCallsContinueBesideADownload(t *testing.T) {
 			finish = l.startWrite(id, writeBuffer)
 			must.Succeed(t, l.framer.WriteRSTStream(id, http2.ErrCodeCancel))
 			l.read()
-			if n := l.budget.Usage().Used.Streams; n != 1 {
+			if n := len(l.backlog.resets); n != 1 {
 				t.Fatalf("%d streams count, want only the one that was reset last", n)
 			}
 		}
 		finish()
-		l.startWrite(1, 100)()
-		if n := l.budget.Usage().Used.Streams; n != 0 {
-			t.Errorf("%d streams count although the queue is empty", n)
+	})
+}
+
+// A client that does not read, and keeps cancelling calls, must not use up the streams of other clients.
+func TestCancelledCallsStopOnlyTheirConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLink(t)
+		finish := l.startWrite(1, writeBuffer)
+		for i := range uint32(maxCostly - 1) {
+			l.call(2*i + 3)
+			l.read()
+			must.Succeed(t, l.countStream([]string{"application/grpc"}))
+			must.Succeed(t, l.framer.WriteRSTStream(2*i+3, http2.ErrCodeCancel))
+			l.read()
 		}
+		if n := l.budget.Usage().Used.Streams; n != 0 {
+			t.Errorf("%d streams count in the budget", n)
+		}
+		l.call(2*maxCostly + 1)
+		l.read()
+		if l.backlog.hasRoom() {
+			t.Error("the reading continues")
+		}
+		finish()
 	})
 }

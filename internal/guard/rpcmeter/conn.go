@@ -157,8 +157,7 @@ func (c *conn) Close() error {
 	for id := range c.streams {
 		c.closeStream(id)
 	}
-	c.streams, c.backlog.resets = nil, nil
-	c.uncountStreams()
+	c.streams = nil
 	c.mu.Unlock()
 	return c.Conn.Close()
 }
@@ -199,7 +198,6 @@ func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
 func (c *conn) serverFrame(kind http2.FrameType, flags http2.Flags, id uint32) {
 	for len(c.backlog.resets) > 0 && c.backlog.resets[0] < id {
 		c.backlog.resets = c.backlog.resets[1:]
-		c.uncountStreams()
 	}
 	if kind == http2.FrameRSTStream || kind == http2.FrameHeaders && flags.Has(http2.FlagHeadersEndStream) {
 		c.closeStream(id)
@@ -211,14 +209,8 @@ func (c *conn) closeStream(id uint32) {
 	s := c.streams[id]
 	s.end()
 	delete(c.streams, id)
-	c.uncountStreams()
-}
-
-// held is the number of streams for which gRPC may hold memory.
-func (c *conn) held() int { return len(c.streams) + len(c.backlog.resets) }
-
-func (c *conn) uncountStreams() {
-	for ; c.admitted > c.held(); c.admitted-- {
+	if c.admitted > len(c.streams) {
+		c.admitted--
 		c.account.CloseStream()
 	}
 }
@@ -283,7 +275,7 @@ func (c *conn) countStream(contentTypes []string) error {
 	if len(contentTypes) == 1 && len(contentTypes[0]) <= maxContentType {
 		c.backlog.costly-- // the budget counts the stream, or its refusal is short
 	}
-	if c.admitted == c.held() {
+	if c.admitted == len(c.streams) {
 		return nil
 	}
 	err := c.account.OpenStream()

@@ -199,7 +199,7 @@ func TestPausedClientGetsAllAnswers(t *testing.T) {
 	g.awaitEmptyBudget()
 }
 
-// A call that is cancelled while the server waits to write counts as a stream only until the client reads.
+// A call that is cancelled while the server waits to write holds up its connection only until the client reads.
 func TestCancelledCallsAreReleasedWhenTheClientReads(t *testing.T) {
 	g := newSmallRig(t, ways[0])
 	conn, f := g.clog()
