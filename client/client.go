@@ -27,6 +27,8 @@ var DefaultEndpoints = []string{"http://127.0.0.1:2379", "http://127.0.0.1:4001"
 const (
 	// DefaultTimeout is how long an endpoint may take to begin its answer.
 	DefaultTimeout = 5 * time.Second
+	// startMargin is the part of the timeout that a starting member may need before it reads a request.
+	startMargin = 1500 * time.Millisecond
 	// maxErrorBytes is how much of an answer is read that is no document of the API.
 	maxErrorBytes = 64 << 10
 )
@@ -307,6 +309,9 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 	}
 	if r.contentType != "" {
 		req.Header.Set("Content-Type", r.contentType)
+	}
+	if r.path == membersPath { // a new member would wait for its first election, and perhaps for too long
+		req.Header.Set(endpoint.PatienceHeader, max(c.cfg.Timeout-startMargin, time.Millisecond).String())
 	}
 	if r.knownTag != "" {
 		req.Header.Set("If-None-Match", r.knownTag)

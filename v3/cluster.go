@@ -35,7 +35,7 @@ type clusterServer struct {
 // MemberList implements pb.ClusterServer, as the other methods do.
 func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	if starting, ok := c.member.(ability.FailoverServer); ok {
-		if err := starting.AwaitMemberList(ctx); err != nil {
+		if err := starting.AwaitMemberList(ctx, 0); err != nil {
 			return nil, asStatus(err)
 		}
 	}
@@ -50,7 +50,7 @@ func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest)
 // listAfterChange returns the member list for the response to a change.
 func (c *clusterServer) listAfterChange(ctx context.Context) []*pb.Member {
 	if starting, ok := c.member.(ability.FailoverServer); ok {
-		_ = starting.AwaitMemberList(ctx) // the change has succeeded in any case
+		_ = starting.AwaitMemberList(ctx, 0) // the change has succeeded in any case
 	}
 	return c.member.MembersV3()
 }

@@ -75,12 +75,17 @@ type Answer struct {
 	Body   []byte
 }
 
-// Call makes one request. body is JSON, or nil. Any status is an answer, and no error.
+// PatienceHeader limits how long a new member holds a request for its list, until it knows the client URLs.
+const PatienceHeader = "X-Pando-Patience"
+
+// Call makes one request. body is JSON, or nil. Any status is an answer, and no error. Its callers
+// examine a member as it is, so they do not wait for a better member list.
 func Call(ctx context.Context, c *http.Client, method, url string, body []byte) (Answer, error) {
 	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return Answer{}, err
 	}
+	r.Header.Set(PatienceHeader, "1ms")
 	if body != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -159,11 +160,13 @@ func poll(ctx context.Context, limit time.Duration, holds func() bool) {
 // AwaitMemberList waits until the member list can lead clients to the cluster, because many clients read
 // it only once. The list of a member that has not caught up may be empty, or lack client URLs. A new
 // cluster that stays without a leader has no better list.
-func (m *Member) AwaitMemberList(ctx context.Context) error {
+func (m *Member) AwaitMemberList(ctx context.Context, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
 	defer cancel()
+	patient, cancel := context.WithTimeout(ctx, cmp.Or(patience, m.RequestTimeout()))
+	defer cancel()
 	if !m.published() {
-		young, cancel := context.WithDeadline(ctx, m.started.Add(m.listPatience()))
+		young, cancel := context.WithDeadline(patient, m.started.Add(m.listPatience()))
 		defer cancel()
 		wait.For(young, m.listSettled)
 	}
@@ -172,7 +175,7 @@ func (m *Member) AwaitMemberList(ctx context.Context) error {
 		return outcome.ErrCatchingUp
 	}
 	if wait.Closed(m.Ready()) {
-		wait.For(ctx, m.listSettled)
+		wait.For(patient, m.listSettled)
 	}
 	if !m.published() && m.life.Err() != nil {
 		return outcome.ErrStopped

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/go-chi/chi/v5"
 
@@ -142,7 +143,8 @@ func (ms *Members) awaitList(w http.ResponseWriter, r *http.Request) bool {
 	if !ok {
 		return true
 	}
-	err := server.AwaitMemberList(wire.DetachedContext(r))
+	patience, _ := time.ParseDuration(r.Header.Get("X-Pando-Patience")) // 0 for most clients
+	err := server.AwaitMemberList(wire.DetachedContext(r), patience)
 	if server.CatchingUp() {
 		w.Header().Set("X-Pando-Catching-Up", "true")
 	}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"time"
 )
 
 // LedServer is an httpapi.Server that knows when it is cut off from the cluster.
@@ -27,8 +28,9 @@ type FailoverServer interface {
 	CutOff() bool
 	// LastLeader returns the leader or, if there is none, the last leader that this process has known.
 	LastLeader() uint64
-	// AwaitMemberList waits until the member list can lead clients to the cluster.
-	AwaitMemberList(ctx context.Context) error
+	// AwaitMemberList waits until the member list can lead clients to the cluster. A patience other than 0
+	// shortens the wait for the client URLs of a new cluster, for a client that would give up sooner.
+	AwaitMemberList(ctx context.Context, patience time.Duration) error
 }
 
 // MemberLister is an httpapi.Server that knows the names of founders which have not started. M is

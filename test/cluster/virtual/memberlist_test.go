@@ -149,6 +149,24 @@ func TestFounderWithoutAQuorumListsTheMembers(t *testing.T) {
 	}
 }
 
+// Pando's own client would give up before a founder does.
+func TestImpatientClientGetsTheMemberList(t *testing.T) {
+	run(t, withFlags.options(), func(c *cluster) {
+		first := c.founders(3)[0]
+		first.start()
+		r, err := http.NewRequest("GET", first.clientURL()+"/v2/members", nil)
+		inprocess.Must(c.t, err)
+		r.Header.Set("X-Pando-Patience", "1.5s")
+		impatient := http.Client{Transport: c.client.Transport, Timeout: 2 * time.Second}
+		resp, err := impatient.Do(r)
+		inprocess.Must(c.t, err)
+		resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			c.t.Error(resp.Status)
+		}
+	})
+}
+
 // The request comes when the first founder no longer waits for an election, and the election is just over.
 func TestLateElectionListsClientURLs(t *testing.T) {
 	run(t, withFlags.options(), func(c *cluster) {
