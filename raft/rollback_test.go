@@ -153,25 +153,32 @@ func electsDespiteStaleReport(t *testing.T, kind raftpb.MessageType, delay time.
 	}
 }
 
+// restartedHeir returns a follower that has just restarted, and has heard no heartbeat. Only the leader and
+// that follower had stored the last write.
+func restartedHeir(t *testing.T, rolledBack bool) (s *simulation, lead, heir *simMember) {
+	s, lead, heir = calmCluster(t, func(p *simPlan) { p.cautious = true })
+	lagging, image := s.members[heir.id%3], copyOf(heir.disk)
+	s.net.drops = func(m *raftpb.Message) bool {
+		if m.GetTo() == lagging.id {
+			return m.GetType() == raftpb.MsgApp
+		}
+		return m.GetType() == raftpb.MsgHeartbeat
+	}
+	lead.writesWithin(time.Second)
+	heir.crash(false)
+	if rolledBack {
+		newRepairs(s).install(heir, image)
+	}
+	heir.start()
+	s.pass(200 * time.Millisecond)
+	return s, lead, heir
+}
+
 // A handover skips the pre-vote, and may reach a starting member before the first heartbeat does. The
 // member accepts the handover only if it still has the entries that it has acknowledged.
 func TestHandoverToAMemberThatHasJustStarted(t *testing.T) {
 	for _, rolledBack := range []bool{false, true} {
-		s, lead, heir := calmCluster(t, func(p *simPlan) { p.cautious = true })
-		lagging, image := s.members[heir.id%3], copyOf(heir.disk)
-		s.net.drops = func(m *raftpb.Message) bool {
-			if m.GetTo() == lagging.id {
-				return m.GetType() == raftpb.MsgApp
-			}
-			return m.GetType() == raftpb.MsgHeartbeat
-		}
-		lead.writesWithin(time.Second)
-		heir.crash(false)
-		if rolledBack {
-			newRepairs(s).install(heir, image)
-		}
-		heir.start()
-		s.pass(200 * time.Millisecond)
+		s, lead, heir := restartedHeir(t, rolledBack)
 		lead.ask(func() { lead.node.loop.handover.transferTo(heir.id) })
 		s.pass(100 * time.Millisecond)
 		if lead.leads() != rolledBack || heir.leads() == rolledBack {
@@ -234,19 +241,8 @@ func (c *checker) withoutLastCommand() checker {
 // The leader can count an acknowledgement after its sender was rolled back. So a heartbeat from before
 // that moment does not show that the member has all that it has acknowledged.
 func TestEarlyHeartbeatDoesNotEndTheRollbackCheck(t *testing.T) {
-	s, lead, heir := calmCluster(t, func(p *simPlan) { p.cautious = true })
-	lagging, image, before := s.members[heir.id%3], copyOf(heir.disk), heir.node.loop.storage.end()
-	s.net.drops = func(m *raftpb.Message) bool {
-		if m.GetTo() == lagging.id {
-			return m.GetType() == raftpb.MsgApp
-		}
-		return m.GetType() == raftpb.MsgHeartbeat
-	}
-	lead.writesWithin(time.Second)
-	heir.crash(false)
-	newRepairs(s).install(heir, image)
-	heir.start()
-	s.pass(200 * time.Millisecond)
+	s, lead, heir := restartedHeir(t, true)
+	before := heir.node.loop.storage.end()
 	heir.deliver(&raftpb.Message{
 		Type: raftpb.MsgHeartbeat.Enum(), From: &lead.id, To: &heir.id, Term: &before.term, Commit: &before.index,
 		RejectHint: new(takesRestricted),
