@@ -87,7 +87,7 @@ func TestCallsContinueBesideADownload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLink(t)
 		finish := l.startWrite(1, writeBuffer)
-		for id := uint32(3); id < 6*maxCostly; id += 2 {
+		for id := uint32(3); id < 6*maxResets; id += 2 {
 			l.call(id)
 			l.read()
 			must.Succeed(t, l.countStream([]string{"application/grpc"}))
@@ -95,34 +95,52 @@ func TestCallsContinueBesideADownload(t *testing.T) {
 			finish = l.startWrite(id, writeBuffer)
 			must.Succeed(t, l.framer.WriteRSTStream(id, http2.ErrCodeCancel))
 			l.read()
-			if n := len(l.backlog.resets); n != 1 {
-				t.Fatalf("%d streams count, want only the one that was reset last", n)
-			}
 		}
 		finish()
 	})
 }
 
 // A client that does not read, and keeps cancelling calls, must not use up the streams of other clients.
-func TestCancelledCallsStopOnlyTheirConnection(t *testing.T) {
+// The reading continues, because the client may wait for that before it reads itself.
+func TestCancelledCallsLimitOnlyTheirConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLink(t)
 		finish := l.startWrite(1, writeBuffer)
-		for i := range uint32(maxCostly - 1) {
+		for i := range uint32(2 * maxResets) {
 			l.call(2*i + 3)
 			l.read()
-			must.Succeed(t, l.countStream([]string{"application/grpc"}))
+			if err := l.countStream([]string{"application/grpc"}); (err != nil) != (i >= maxResets) {
+				t.Fatalf("call %d: %v", i, err)
+			}
 			must.Succeed(t, l.framer.WriteRSTStream(2*i+3, http2.ErrCodeCancel))
 			l.read()
 		}
 		if n := l.budget.Usage().Used.Streams; n != 0 {
 			t.Errorf("%d streams count in the budget", n)
 		}
-		l.call(2*maxCostly + 1)
-		l.read()
-		if l.backlog.hasRoom() {
-			t.Error("the reading continues")
+		finish()
+	})
+}
+
+// A client may cancel all its watches during a download.
+func TestCancelledWatchesRefuseNoCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const last = 4*maxResets + 1
+		l := newLink(t)
+		for id := uint32(1); id <= last; id += 2 {
+			l.call(id)
+			l.read()
+			must.Succeed(t, l.countStream([]string{"application/grpc"}))
+			l.startWrite(id, 100)()
 		}
+		finish := l.startWrite(last, writeBuffer)
+		for id := uint32(1); id < last; id += 2 {
+			must.Succeed(t, l.framer.WriteRSTStream(id, http2.ErrCodeCancel))
+			l.read()
+		}
+		l.call(last + 2)
+		l.read()
+		must.Succeed(t, l.countStream([]string{"application/grpc"}))
 		finish()
 	})
 }

@@ -84,7 +84,8 @@ type conn struct {
 	used     bool  // a frame has come, or a stream has ended, since closeIfIdle looked
 	overrun  error // why the connection has to be cut
 
-	unanswered int // bytes that were read since the last write
+	unanswered int    // bytes that were read since the last write
+	answered   uint32 // the newest stream that has had a frame written
 	backlog    backlog
 	rest       []byte // bytes that Read has kept back from gRPC; only Read uses it
 }
@@ -180,7 +181,9 @@ func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
 	}
 	switch {
 	case kind == http2.FrameRSTStream:
-		if _, open := c.streams[id]; open && c.backlog.isBehind() {
+		_, open := c.streams[id]
+		unanswered := open && id > c.answered
+		if unanswered && c.backlog.isBehind() {
 			c.backlog.resets = append(c.backlog.resets, c.newest)
 		}
 		c.closeStream(id)
@@ -196,6 +199,7 @@ func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
 }
 
 func (c *conn) serverFrame(kind http2.FrameType, flags http2.Flags, id uint32) {
+	c.answered = max(c.answered, id)
 	for len(c.backlog.resets) > 0 && c.backlog.resets[0] < id {
 		c.backlog.resets = c.backlog.resets[1:]
 	}
@@ -274,6 +278,9 @@ func (c *conn) countStream(contentTypes []string) error {
 	defer c.mu.Unlock()
 	if len(contentTypes) == 1 && len(contentTypes[0]) <= maxContentType {
 		c.backlog.costly-- // the budget counts the stream, or its refusal is short
+	}
+	if len(c.backlog.resets) >= maxResets {
+		return errResets
 	}
 	if c.admitted == len(c.streams) {
 		return nil

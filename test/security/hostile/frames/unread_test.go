@@ -199,7 +199,7 @@ func TestPausedClientGetsAllAnswers(t *testing.T) {
 	g.awaitEmptyBudget()
 }
 
-// A call that is cancelled while the server waits to write holds up its connection only until the client reads.
+// Many calls that are cancelled while the server waits to write keep new calls out only until the client reads.
 func TestCancelledCallsAreReleasedWhenTheClientReads(t *testing.T) {
 	g := newSmallRig(t, ways[0])
 	conn, f := g.clog()
@@ -207,15 +207,22 @@ func TestCancelledCallsAreReleasedWhenTheClientReads(t *testing.T) {
 	for range 500 {
 		f.reset(f.call())
 	}
-	last := f.call()
-	_, err := f.pending.WriteTo(conn)
-	must.Succeed(t, err)
-	for framer := http2.NewFramer(nil, conn); ; {
-		frame, err := framer.ReadFrame()
-		must.Succeed(t, err)
-		if frame.Header().StreamID == last && frame.Header().Type == http2.FrameData {
-			break
+	framer := http2.NewFramer(nil, conn)
+	firstReply := func() http2.FrameType {
+		id := f.call()
+		must.Return(t)(f.pending.WriteTo(conn))
+		for {
+			frame, err := framer.ReadFrame()
+			must.Succeed(t, err)
+			h := frame.Header()
+			if h.StreamID == id && (h.Type == http2.FrameData || h.Flags.Has(http2.FlagHeadersEndStream)) {
+				return h.Type
+			}
 		}
+	}
+	firstReply() // may be a refusal
+	if firstReply() != http2.FrameData {
+		t.Error("a call is refused although the client has read its backlog")
 	}
 	var reading sync.WaitGroup
 	defer reading.Wait()
