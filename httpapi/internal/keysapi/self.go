@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"pando/auth"
 	"pando/eventhistory"
@@ -32,6 +33,8 @@ type self struct {
 	files []string          // the paths of the mappings in names
 	asked string            // the NAME in the request; "" for all names
 	from  uint64            // the index from which a watch shows events of those keys
+
+	checked *store.Node // the version of selfPrefix that lostMapping has seen last
 }
 
 // ServeSelf answers as the keys API does for the keys that are mapped to the client's address. Keys begin with the NAME there.
@@ -218,18 +221,26 @@ func (s *self) isMappedBy(storePath string) bool {
 	return false
 }
 
-// lostMapping reports whether one of the client's mappings has ended without an event for the watch.
-// A refresh can replace a mapping by a directory, and a more specific mapping can override a hidden name.
+// lostMapping reports whether a mapping of the watch has ended without an event for the watch. A refresh
+// can replace a mapping by a directory, and a more specific mapping can override a hidden name.
 func (s *self) lostMapping(v *store.View) bool {
+	mappings, _ := v.Lookup(selfPrefix)
+	if mappings == s.checked {
+		return false
+	}
+	s.checked = mappings
+	current := sync.OnceValue(func() []string { return whoIs(v, s.ip).files })
 	return slices.ContainsFunc(s.files, func(file string) bool {
 		n, _ := v.Lookup(file)
 		switch {
 		case n == nil: // the event of the removal will end the watch
 			return false
+		case s.asked != "" && s.asked != n.Name():
+			return false
 		case n.Dir():
 			return true
 		}
-		return n.Hidden() && !slices.Contains(whoIs(v, s.ip).files, file)
+		return n.Hidden() && !slices.Contains(current(), file)
 	})
 }
 

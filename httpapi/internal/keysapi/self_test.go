@@ -267,6 +267,17 @@ func TestSelfStreamEndsWithoutAnEvent(t *testing.T) {
 	}
 }
 
+func TestSelfStreamOutlastsAnotherHiddenName(t *testing.T) {
+	g := mapped(t)
+	g.Request("PUT", "/v2/keys/_self/127.0.0.0/8/_other", "value=/web/2")
+	stream := subscribe(t, g, "/v2/self/host?wait=true&recursive=true&stream=true", "")
+	g.Request("PUT", "/v2/keys/_self/127.0.0.1/_other", "value=/motd")
+	g.Request("PUT", "/v2/keys/web/1/port", "value=after")
+	if got := line(t, stream); !strings.Contains(got, "after") {
+		t.Errorf("the stream has %s", got)
+	}
+}
+
 // A hidden name could be mapped in 130 directories of an IPv6 client. Its watch must not pay for them all.
 func TestWatchOfAHiddenNameIsCheap(t *testing.T) {
 	watches := budget.New(budget.Options{})
