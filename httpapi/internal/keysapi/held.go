@@ -62,12 +62,12 @@ func (hw *heldWrite) respond(w http.ResponseWriter) (done bool) {
 	}
 	hw.w = w
 	if errors.Is(hw.err, access.ErrOutdated) {
-		w.(ability.HoldingWriter).WillWait()
+		willWait(w)
 		hw.result, hw.err = hw.writeAgain()
 	}
 	hw.executed = hw.Now().Sub(hw.started)
 	if hw.slow.Is(hw.executed) {
-		w.(ability.HoldingWriter).WillWait() // for the line in the log
+		willWait(w) // for the line in the log
 	}
 	hw.finish(hw.answerWrite(&hw.result, hw.err))
 	*hw = heldWrite{onOutcome: hw.onOutcome, onWake: hw.onWake}

@@ -11,7 +11,6 @@ import (
 	"pando/eventhistory"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
 	"pando/internal/guard/budget"
 	"pando/internal/history/traffic"
 	"pando/store"
@@ -207,9 +206,7 @@ func (k *keyWait) checkRights(w http.ResponseWriter) error {
 	if !errors.Is(err, auth.ErrUnverified) {
 		return err
 	}
-	if parked, ok := w.(ability.HoldingWriter); ok {
-		parked.WillWait()
-	}
+	willWait(w)
 	k.permit.who.NoWait = false
 	return k.permit.renew(k.Handler)
 }

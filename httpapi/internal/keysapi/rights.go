@@ -147,10 +147,12 @@ func (p *permit) renew(h *Handler) error {
 	return err
 }
 
-// coversShares reports whether the client could watch its keys if they were all shared.
+// coversShares reports whether the client could watch its keys if they were all shared. It may wait,
+// because that check can need v3's users.
 func (p *permit) coversShares(h *Handler) bool {
-	v := h.server.View()
+	v, patient := h.server.View(), p.claim
+	patient.who.NoWait = false
 	now := h.gate.Guard.At(v)
 	now.Shares = access.Shares{""} // the root
-	return p.check(context.Background(), h.gate.Guard, v, now) == nil
+	return patient.check(context.Background(), h.gate.Guard, v, now) == nil
 }

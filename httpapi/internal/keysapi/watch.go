@@ -35,6 +35,13 @@ func yields(w http.ResponseWriter, size int) bool {
 	return ok && shared.Yields(size)
 }
 
+// willWait is ability.HoldingWriter.WillWait. Any other response has its own goroutine, and may always wait.
+func willWait(w http.ResponseWriter) {
+	if parked, ok := w.(ability.HoldingWriter); ok {
+		parked.WillWait()
+	}
+}
+
 // newWaker returns the wake function of a response that cannot be parked. wake never blocks, and
 // woken is never closed.
 func newWaker() (wake func(), woken <-chan struct{}) {
@@ -137,7 +144,7 @@ type watchResponse struct {
 
 // withholds reports whether the client has lost the right to see an event since the watch began.
 // The watch ends there, and the client's next request is decided anew.
-func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
+func (wr *watchResponse) withholds(w http.ResponseWriter, e *eventhistory.Event) bool {
 	if !wr.mayRead(e) {
 		return true
 	}
@@ -145,7 +152,11 @@ func (wr *watchResponse) withholds(e *eventhistory.Event) bool {
 		return false
 	}
 	// The watch has reached an event of a share after the end of that share.
-	return wr.permit == nil || !wr.permit.coversShares(wr.Handler)
+	if wr.permit == nil {
+		return true
+	}
+	willWait(w)
+	return !wr.permit.coversShares(wr.Handler)
 }
 
 // mayRead judges an event by the present rights, shares and mappings.
@@ -181,11 +192,11 @@ func pathMemory(targets []eventhistory.Target) (memory int) {
 }
 
 // writeEvents writes the events that have happened, and returns true after the last one. It never
-// waits.
+// waits for an event.
 func (wr *watchResponse) writeEvents(w http.ResponseWriter) (done bool) {
 	for {
 		e, reached, err := wr.poll()
-		if e != nil && wr.withholds(e) {
+		if e != nil && wr.withholds(w, e) {
 			err = auth.ErrDenied
 		}
 		switch {
