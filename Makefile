@@ -99,7 +99,6 @@ test-long: tested-binary ## every long suite, life and earlier release; says wha
 	@$(BUILD_BINARIES) -tags long,full
 	@$(LONG) -p 3 $(filter-out $(RELEASE_SUITES:%=pando/test/program/%),$(call with-tests,-tags long ./test/... ./...))
 test-last-release: tested-binary ## the last release's own tests of the binary (or only its SUITES), against this binary
-	-@test/harness/install/install.sh
 	@test/harness/lastrelease.sh $(SUITES)
 test-release: ## the packages, also on real machines, the builds for other systems, the image and the chart; needs root
 	@test/harness/steps.sh $(RELEASE_SUITES:%=test-%)

@@ -14,7 +14,7 @@ chmod 755 "$old" # some tests run as another user
 git clone --quiet --no-checkout "$root" "$old"
 cd "$old"
 git checkout --quiet "$commit"
-(cd test/program/browser && npm ci --no-audit --no-fund) || echo "the tests of the web page lack their packages" >&2
+test/harness/install/install.sh || true # a test that still lacks something says so
 
 # These folders test the source tree, or build binaries of their own.
 others='^pando/test/(arch|bench|harness|mutants|cluster/virtual|program/(deployed|packages|ports|image|chart|helm))(/|$)'
