@@ -1,8 +1,10 @@
 package rpcmeter
 
 import (
-	"errors"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 const (
@@ -15,22 +17,30 @@ const (
 	writerPatience = 100 * time.Millisecond
 )
 
-var errResets = errors.New("etcdserver: too many requests: this connection has not read the responses to its cancelled calls")
+// errResets has a code after which etcd's client retries, and does not end its watches.
+var errResets = status.Error(codes.Unavailable,
+	"etcdserver: too many requests: this connection has not read the responses to its cancelled calls")
 
 // backlog estimates what waits in the queue of gRPC's writer. gRPC reads on until 10,000 replies are
 // queued, whatever their size. A lower limit for all replies would deadlock with a busy client that
 // has such a limit too. So only frames that a correct client sends rarely make the reading stop.
-// The backlog is not charged to the budget, so it costs other clients nothing.
 type backlog struct {
-	// costly counts the SETTINGS frames and the malformed calls since the queue was empty. Each may
-	// hold many kilobytes. A call counts as malformed until it reaches chargeStream.
+	// costly counts the SETTINGS frames and the costly calls since the queue was empty. Each may hold
+	// many kilobytes. A malformed call is costly, so every call counts until it reaches chargeStream.
 	costly int
 	// resets has an entry for each reset stream whose first response may still be queued. The entry is the
 	// newest stream at the time of the reset. The queue keeps its order, so a frame of a later stream ends
-	// the entry. Correct clients reset streams too, so at the limit the reading continues, and new calls are refused.
+	// the entry. Until then the stream counts in the budget. Correct clients reset streams too, so at the
+	// limit the reading continues, and new calls are refused. That leaves the budget to other clients.
 	resets    []uint32
 	writing   bool
 	busyUntil time.Time // zero unless the last write was a full buffer
+}
+
+// isCostly reports whether the reply to a well-formed call may hold more than a stream's share of the
+// budget. A queued reply keeps the call's metadata, also after the call has ended.
+func isCostly(contentTypes []string, metadataBytes int) bool {
+	return len(contentTypes) != 1 || len(contentTypes[0]) > maxContentType || metadataBytes > freeMetadata
 }
 
 func (b *backlog) hasRoom() bool  { return b.costly < maxCostly }
@@ -45,7 +55,7 @@ func (c *conn) awaitRoom() {
 		time.Sleep(pause)
 		c.mu.Lock()
 		if !c.backlog.isBehind() {
-			c.backlog = backlog{}
+			c.clearBacklog()
 		}
 	}
 }
@@ -55,8 +65,13 @@ func (c *conn) wrote(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n < writeBuffer {
-		c.backlog = backlog{}
+		c.clearBacklog()
 		return
 	}
 	c.backlog.writing, c.backlog.busyUntil = false, time.Now().Add(writerPatience)
+}
+
+func (c *conn) clearBacklog() {
+	c.backlog = backlog{}
+	c.uncountStreams()
 }

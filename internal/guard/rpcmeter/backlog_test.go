@@ -90,7 +90,7 @@ func TestCallsContinueBesideADownload(t *testing.T) {
 		for id := uint32(3); id < 6*maxResets; id += 2 {
 			l.call(id)
 			l.read()
-			must.Succeed(t, l.countStream([]string{"application/grpc"}))
+			must.Succeed(t, l.countStream(false))
 			finish()
 			finish = l.startWrite(id, writeBuffer)
 			must.Succeed(t, l.framer.WriteRSTStream(id, http2.ErrCodeCancel))
@@ -105,20 +105,25 @@ func TestCallsContinueBesideADownload(t *testing.T) {
 func TestCancelledCallsLimitOnlyTheirConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLink(t)
+		l.startWrite(1<<31-1, 100)() // says nothing about the streams below
 		finish := l.startWrite(1, writeBuffer)
 		for i := range uint32(2 * maxResets) {
 			l.call(2*i + 3)
 			l.read()
-			if err := l.countStream([]string{"application/grpc"}); (err != nil) != (i >= maxResets) {
+			if err := l.countStream(false); (err != nil) != (i >= maxResets) {
 				t.Fatalf("call %d: %v", i, err)
 			}
 			must.Succeed(t, l.framer.WriteRSTStream(2*i+3, http2.ErrCodeCancel))
 			l.read()
 		}
-		if n := l.budget.Usage().Used.Streams; n != 0 {
+		if n := l.budget.Usage().Used.Streams; n != maxResets {
 			t.Errorf("%d streams count in the budget", n)
 		}
 		finish()
+		l.startWrite(1, 100)()
+		if n := l.budget.Usage().Used.Streams; n != 0 {
+			t.Errorf("%d streams count although the queue is empty", n)
+		}
 	})
 }
 
@@ -130,7 +135,7 @@ func TestCancelledWatchesRefuseNoCall(t *testing.T) {
 		for id := uint32(1); id <= last; id += 2 {
 			l.call(id)
 			l.read()
-			must.Succeed(t, l.countStream([]string{"application/grpc"}))
+			must.Succeed(t, l.countStream(false))
 			l.startWrite(id, 100)()
 		}
 		finish := l.startWrite(last, writeBuffer)
@@ -140,7 +145,7 @@ func TestCancelledWatchesRefuseNoCall(t *testing.T) {
 		}
 		l.call(last + 2)
 		l.read()
-		must.Succeed(t, l.countStream([]string{"application/grpc"}))
+		must.Succeed(t, l.countStream(false))
 		finish()
 	})
 }

@@ -158,7 +158,8 @@ func (c *conn) Close() error {
 	for id := range c.streams {
 		c.closeStream(id)
 	}
-	c.streams = nil
+	c.streams, c.backlog.resets = nil, nil
+	c.uncountStreams()
 	c.mu.Unlock()
 	return c.Conn.Close()
 }
@@ -199,9 +200,13 @@ func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
 }
 
 func (c *conn) serverFrame(kind http2.FrameType, flags http2.Flags, id uint32) {
+	if id > c.newest { // gRPC also resets streams that have never been opened
+		return
+	}
 	c.answered = max(c.answered, id)
 	for len(c.backlog.resets) > 0 && c.backlog.resets[0] < id {
 		c.backlog.resets = c.backlog.resets[1:]
+		c.uncountStreams()
 	}
 	if kind == http2.FrameRSTStream || kind == http2.FrameHeaders && flags.Has(http2.FlagHeadersEndStream) {
 		c.closeStream(id)
@@ -213,8 +218,14 @@ func (c *conn) closeStream(id uint32) {
 	s := c.streams[id]
 	s.end()
 	delete(c.streams, id)
-	if c.admitted > len(c.streams) {
-		c.admitted--
+	c.uncountStreams()
+}
+
+// held is the number of streams for which gRPC may hold memory.
+func (c *conn) held() int { return len(c.streams) + len(c.backlog.resets) }
+
+func (c *conn) uncountStreams() {
+	for ; c.admitted > c.held(); c.admitted-- {
 		c.account.CloseStream()
 	}
 }
@@ -253,14 +264,14 @@ func (c *conn) clientData(id uint32, p []byte) {
 func chargeStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 	client, _ := peer.FromContext(ctx)
 	c := client.LocalAddr.(connAddr).conn
-	if err := c.countStream(info.Header["content-type"]); err != nil {
-		return ctx, asStatus(err)
-	}
 	size := len(info.FullMethodName)
 	for name, values := range info.Header {
 		for _, value := range values {
 			size += len(name) + len(value) + headerOverhead
 		}
+	}
+	if err := c.countStream(isCostly(info.Header["content-type"], size)); err != nil {
+		return ctx, err
 	}
 	if size > freeMetadata {
 		hold := &budget.Hold{Account: c.account}
@@ -273,21 +284,22 @@ func chargeStream(ctx context.Context, info *tap.Info) (context.Context, error) 
 }
 
 // countStream counts one more stream. gRPC does not say which, and it may have been reset already.
-func (c *conn) countStream(contentTypes []string) error {
+// The error is a status.
+func (c *conn) countStream(costly bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(contentTypes) == 1 && len(contentTypes[0]) <= maxContentType {
-		c.backlog.costly-- // the budget counts the stream, or its refusal is short
+	if !costly {
+		c.backlog.costly--
 	}
 	if len(c.backlog.resets) >= maxResets {
 		return errResets
 	}
-	if c.admitted == len(c.streams) {
+	if c.admitted == c.held() {
 		return nil
 	}
-	err := c.account.OpenStream()
-	if err == nil {
-		c.admitted++
+	if err := c.account.OpenStream(); err != nil {
+		return asStatus(err)
 	}
-	return err
+	c.admitted++
+	return nil
 }

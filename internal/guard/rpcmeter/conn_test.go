@@ -115,7 +115,7 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frames []byte, piece uint8) {
 		b := budget.New(budget.Options{Memory: 200_000})
 		c, _ := replay(t, b, frames, 1+int(piece))
-		_ = c.countStream(nil)
+		_ = c.countStream(true)
 		c.Close()
 		if used := b.Usage().Used; used != (budget.Amounts{}) {
 			t.Errorf("%+v", used)

@@ -46,8 +46,9 @@ func (f *flood) call(more ...string) (id uint32) {
 	id, f.next = f.next, f.next+2
 	read := rpcRequests[0]
 	fields := append(read.headers(), libraryAgent...)
+	usual := len(fields)
 	for pair := range slices.Chunk(more, 2) {
-		if i := slices.Index(fields, pair[0]); i >= 0 {
+		if i := slices.Index(fields[:usual], pair[0]); i >= 0 {
 			fields[i+1] = pair[1]
 		} else {
 			fields = append(fields, pair...)
@@ -79,6 +80,10 @@ var kinds = []struct {
 	{"unknown method and reset", func(f *flood) { f.reset(f.call(":path", "/etcdserverpb.KV/"+long)) }},
 	{"valid and reset", func(f *flood) {
 		f.reset(f.call(":path", pb.Maintenance_Status_FullMethodName, "x-bin", strings.Repeat("A", 3400)))
+	}},
+	{"large metadata", func(f *flood) {
+		metadata := slices.Repeat([]string{"x-bin", strings.Repeat("A", 3400)}, 15)
+		f.call(append(metadata, ":path", pb.Maintenance_Status_FullMethodName)...)
 	}},
 	{"settings", func(f *flood) {
 		_ = f.framer.WriteSettings(slices.Repeat([]http2.Setting{{ID: 0xf000}}, 400)...)
