@@ -73,7 +73,8 @@ func bothAPIs(t *testing.T, s *server.Server, user string) map[string]keyspace.S
 // The trials mostly wait, so they all run at once. Only a few processes start at a time.
 func TestCommands(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{})
+	// A watch may be frozen for a minute, while hundreds of other trials write.
+	s := server.Start(t, server.Options{Args: []string{"--event-history", "100000"}})
 	starting := make(chan struct{}, 4)
 	var all sync.WaitGroup
 	defer all.Wait()
