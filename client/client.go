@@ -310,7 +310,7 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 	if r.contentType != "" {
 		req.Header.Set("Content-Type", r.contentType)
 	}
-	if strings.HasPrefix(r.path, membersPath) { // a new member would wait for its first election, and perhaps for too long
+	if strings.HasPrefix(r.path, membersPath) { // a new member has to respond before the timeout, even without a leader
 		req.Header.Set(endpoint.PatienceHeader, max(c.cfg.Timeout-startMargin, time.Millisecond).String())
 	}
 	if r.knownTag != "" {

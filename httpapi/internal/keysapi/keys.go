@@ -91,11 +91,11 @@ func (q *request) admit() (*store.View, error) {
 // refusal are the results of authorize.
 func (q *request) mustWait(v *store.View, refusal error) bool {
 	if refusal != nil {
-		return errors.Is(refusal, auth.ErrUnverified) // for the check of the password
+		return errors.Is(refusal, auth.ErrUnverified) // bcrypt has to check the password
 	}
 	switch q.kind {
 	case kindWrite:
-		return q.ttl.outdates(&q.cmd) || q.gate.CutOff() // for the agreed time, or for a leader
+		return q.ttl.outdates(&q.cmd) || q.gate.CutOff() // it needs the agreed time, or a leader
 	case kindRead:
 		return q.mayTakeLong(v)
 	case kindRawRead:

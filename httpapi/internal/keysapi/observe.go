@@ -40,7 +40,7 @@ type progress struct {
 	executed time.Duration  // until the log or the quorum had answered; 0 if neither was asked
 	timing   outcome.Timing // of a write
 	status   int            // 0 for a watch
-	password time.Duration  // that the check of a password took; 0 if it was remembered
+	password time.Duration  // how long the check of the password took; 0 if it was remembered
 	client   *traffic.Client
 	sent     int64 // bytes of the answer
 }

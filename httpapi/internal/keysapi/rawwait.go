@@ -183,7 +183,7 @@ func (k *keyWait) answer(w http.ResponseWriter, v *store.View) error {
 		return err
 	}
 	if v.Index < k.gate.Guard.Now().ClosedInV2(wire.ClientKey(k.permit.path), false) {
-		return k.answer(w, k.server.View()) // the key's share has ended since v, and so was not checked
+		return k.answer(w, k.server.View()) // v may show a share that ended before checkRights
 	}
 	n, missing := v.Lookup(k.permit.path)
 	switch {

@@ -17,7 +17,7 @@ const (
 	writerPatience = 100 * time.Millisecond
 )
 
-// errResets has a code after which etcd's client retries, and does not end its watches.
+// errResets has the code Unavailable, because the refusal lasts only until the client has read its backlog.
 var errResets = status.Error(codes.Unavailable,
 	"etcdserver: too many requests: this connection has not read the responses to its cancelled calls")
 
