@@ -18,11 +18,6 @@ import (
 	"pando/store"
 )
 
-// Hasher hashes this member's v3 keys up to a revision, or up to the latest if that is 0.
-type Hasher interface {
-	HashKeys(revision int64) (v3db.KeyHash, error)
-}
-
 // hashRequest and hashAnswer are the JSON of hashPath.
 type (
 	hashRequest struct {
@@ -35,12 +30,12 @@ type (
 	}
 )
 
-func serveHash(w http.ResponseWriter, h Hasher, body []byte) {
+func serveHash(w http.ResponseWriter, db *v3db.Database, body []byte) {
 	var asked hashRequest
 	var found v3db.KeyHash
 	err := json.Unmarshal(body, &asked)
 	if err == nil {
-		found, err = h.HashKeys(asked.Revision)
+		found, err = db.HashKeys(asked.Revision)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest) // etcd looks for mvcc's texts
@@ -62,7 +57,7 @@ type Comparison struct {
 var ErrDiffers = errors.New("this member's v3 keys differ from those of the etcd members, which agree with each other. " +
 	"Keep its data directory for a bug report, remove the member, and add it again")
 
-// MaySendSnapshot returns ErrDiffers once Compare has.
+// MaySendSnapshot returns ErrDiffers once Migration.Compare has.
 func (e *Etcd3) MaySendSnapshot(uint64) error {
 	if e.differs.Load() {
 		return ErrDiffers
@@ -75,12 +70,17 @@ const hashTimeout = time.Minute
 
 // Compare compares the v3 keys with those of each etcd, at this member's latest revision. It returns
 // ErrDiffers if the etcds that answer outvote this member: two of them, or most voters.
-func (e *Etcd3) Compare(ctx context.Context, h Hasher, self uint64, voters []uint64) error {
-	etcds := e.etcds(ctx, self)
+// It compares only while the cluster moves. etcd 3.2 and 3.3 have no route for the comparison.
+func (g *Migration) Compare(ctx context.Context) error {
+	if !g.cluster.Migrating() || g.cluster.BesideOldEtcd() {
+		return nil
+	}
+	e, db, voters := g.etcds, g.m.Database(), g.m.Voters()
+	etcds := e.etcds(ctx, g.m.MemberID())
 	if len(etcds) == 0 {
 		return nil
 	}
-	own, err := h.HashKeys(0)
+	own, err := db.HashKeys(0)
 	if err != nil {
 		return nil // a compaction is in the way, or there is no database yet
 	}

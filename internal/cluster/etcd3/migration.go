@@ -119,15 +119,6 @@ func (g *Migration) Tend(ctx context.Context) (done bool) {
 	return true
 }
 
-// Compare is Etcd3.Compare for this member, while the cluster moves. etcd 3.2 and 3.3 have no route
-// for the comparison.
-func (g *Migration) Compare(ctx context.Context) error {
-	if !g.cluster.Migrating() || g.cluster.BesideOldEtcd() {
-		return nil
-	}
-	return g.etcds.Compare(ctx, g.m.Database(), g.m.MemberID(), g.m.Voters())
-}
-
 // Run compares each minute, or more often if every says so, until ctx ends or the member has to.
 func (g *Migration) Run(ctx context.Context, every time.Duration) error {
 	for range wait.Ticks(ctx, min(cmp.Or(every, time.Minute), time.Minute)) {

@@ -97,8 +97,7 @@ func (e *Etcd3) Routes(m Member, promoter Promoter, api Leases, next http.Handle
 		case r.Method == http.MethodGet && r.URL.Path == "/version" && m.View().V3:
 			// Versions of Pando without the v3 API take this for etcd 3, do not join, and log it.
 			server := compat.V3Version + " (" + InFactPando + config.Version + ": start that version here, or a later one)"
-			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(map[string]string{"etcdserver": server, "etcdcluster": m.View().ClusterVersion()})
+			peer.Respond(w, map[string]string{"etcdserver": server, "etcdcluster": m.View().ClusterVersion()})
 		default:
 			next.ServeHTTP(w, r)
 		}
