@@ -152,9 +152,13 @@ func (r *Reporter) status() overview.Status {
 	st := r.Member.Status()
 	now := overview.Status{
 		Version: config.Version, Applied: st.Applied,
-		DiskFree: new(room.Free(r.Member.Config.DataDir, r.Member.Config.WALDir)), DiskFull: st.DiskFull, Backup: r.backupStatus(),
+		DiskFree: new(room.Free(r.Member.Config.DataDir, r.Member.Config.WALDir)), DiskFull: st.DiskFull,
 	}
 	now.ID, now.Certificate = raft.FormatID(st.MemberID), r.certificateStatus()
+	if r.Backups != nil {
+		b := r.Backups.Status()
+		now.Backup = newBackupStatus(r.Member.Config.Backups.Every, b.Success, b.Failing)
+	}
 	if r.Offsite != nil {
 		o := r.Offsite.Status()
 		now.Offsite = newBackupStatus(o.Every, o.Success, o.Failing)
@@ -180,15 +184,6 @@ func (r *Reporter) status() overview.Status {
 		}
 	}
 	return now
-}
-
-// backupStatus is nil if this member has no scheduled backups.
-func (r *Reporter) backupStatus() *overview.Backup {
-	if r.Backups == nil {
-		return nil
-	}
-	now := r.Backups.Status()
-	return newBackupStatus(r.Member.Config.Backups.Every, now.Success, now.Failing)
 }
 
 func newBackupStatus(every time.Duration, success time.Time, failing bool) *overview.Backup {
