@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -52,16 +51,12 @@ func (a *application) check(from string) (err error) {
 	if len(a.PeerURLs) == 0 || len(a.PeerURLs) > maxPeerURLs || slices.ContainsFunc(a.PeerURLs, unusable) {
 		return refuse(http.StatusBadRequest, "a member has 1 to %d peer URLs, each with https and a port", maxPeerURLs)
 	}
-	if !netaddr.IsLoopback(from) && !slices.ContainsFunc(a.PeerURLs, leavesMachine) {
+	remote := func(host string) bool { return !netaddr.IsLoopback(host) }
+	if remote(from) && !slices.ContainsFunc(netaddr.Hosts(a.PeerURLs), remote) {
 		return refuse(http.StatusBadRequest, "the members cannot reach this machine at %s: give --initial-advertise-peer-urls, "+
 			"or a --listen-peer-urls with an address such as %s", strings.Join(a.PeerURLs, ","), from)
 	}
 	return nil
-}
-
-func leavesMachine(peerURL string) bool {
-	u, err := url.Parse(peerURL)
-	return err == nil && !netaddr.IsLoopback(u.Hostname())
 }
 
 func (a *application) key() string { return hex.EncodeToString([]byte(a.Name)) }
