@@ -129,11 +129,7 @@ func (c *client) do(ctx context.Context, method, key, query, form string) (*answ
 }
 
 func (c *client) send(ctx context.Context, method string, target *url.URL, form string) (*http.Response, error) {
-	var body io.Reader
-	if form != "" {
-		body = strings.NewReader(form)
-	}
-	req, err := http.NewRequestWithContext(ctx, method, target.String(), body)
+	req, err := http.NewRequestWithContext(ctx, method, target.String(), strings.NewReader(form))
 	if err != nil {
 		return nil, err
 	}
