@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash"
 	"hash/crc32"
 	"io"
 	"math"
@@ -85,14 +86,15 @@ func OpenWhole(f fsys.FS, file File) (io.ReadCloser, int64, error) {
 	if err != nil {
 		return nil, 0, errors.Join(err, first.Close())
 	}
-	both := &whole{files: []io.Closer{first, second}}
+	both := &whole{first: first, second: second}
 	info, err := second.Stat()
 	if err != nil {
 		return nil, 0, errors.Join(err, both.Close())
 	}
 	size := info.Size()
-	sum := &summing{r: io.LimitReader(second, size)}
-	both.Reader = io.MultiReader(first, lengthOf(size), sum, &trailer{sum: sum})
+	sum := crc32.New(castagnoli)
+	database := io.TeeReader(io.LimitReader(second, size), sum)
+	both.Reader = io.MultiReader(first, lengthOf(size), database, &trailer{sum: sum})
 	return both, file.Size + size + aroundDatabase, nil
 }
 
@@ -101,41 +103,26 @@ const aroundDatabase = 8 + 4
 
 type whole struct {
 	io.Reader
-	files []io.Closer
+	first, second io.Closer
 }
 
-func (w *whole) Close() (err error) {
-	for _, f := range w.files {
-		err = errors.Join(err, f.Close())
-	}
-	return err
+func (w *whole) Close() error {
+	return errors.Join(w.first.Close(), w.second.Close())
 }
 
 func lengthOf(size int64) io.Reader {
 	return strings.NewReader(string(binary.BigEndian.AppendUint64(nil, uint64(size))))
 }
 
-// summing sums up what is read through it.
-type summing struct {
-	r   io.Reader
-	crc uint32
-}
-
-func (s *summing) Read(b []byte) (int, error) {
-	n, err := s.r.Read(b)
-	s.crc = crc32.Update(s.crc, castagnoli, b[:n])
-	return n, err
-}
-
 // trailer is the CRC of what was read before it.
 type trailer struct {
-	sum  *summing
+	sum  hash.Hash32
 	rest io.Reader
 }
 
 func (t *trailer) Read(b []byte) (int, error) {
 	if t.rest == nil {
-		t.rest = strings.NewReader(string(binary.BigEndian.AppendUint32(nil, t.sum.crc)))
+		t.rest = strings.NewReader(string(binary.BigEndian.AppendUint32(nil, t.sum.Sum32())))
 	}
 	return t.rest.Read(b)
 }
@@ -177,18 +164,19 @@ func readDatabase(r *bufio.Reader, use func(io.Reader) error) (found bool, err e
 	if size > math.MaxInt64/2 {
 		return false, broken("its database has no sensible length")
 	}
-	sum := &summing{r: io.LimitReader(r, int64(size))}
+	sum := crc32.New(castagnoli)
+	database := io.TeeReader(io.LimitReader(r, int64(size)), sum)
 	if use != nil {
-		err = use(sum)
+		err = use(database)
 	}
 	if err == nil {
-		_, err = io.Copy(io.Discard, sum)
+		_, err = io.Copy(io.Discard, database)
 	}
 	var crc [4]byte
 	if err == nil {
 		_, err = io.ReadFull(r, crc[:])
 	}
-	if err == nil && binary.BigEndian.Uint32(crc[:]) != sum.crc {
+	if err == nil && binary.BigEndian.Uint32(crc[:]) != sum.Sum32() {
 		err = broken("the crc of its database is wrong")
 	}
 	return true, short(err)

@@ -145,10 +145,7 @@ func (r *payload) Read(b []byte) (int, error) {
 	n, err := p.r.Read(b[:min(int64(len(b)), r.end-p.pos)])
 	p.crc = crc32.Update(p.crc, castagnoli, b[:n])
 	p.pos += int64(n)
-	if err != nil {
-		err = short(err)
-	}
-	return n, err
+	return n, short(err)
 }
 
 // skip reads n bytes.

@@ -34,24 +34,12 @@ func (w *Whole) WriteTo(to io.Writer) (int64, error) {
 	if _, err := to.Write(binary.BigEndian.AppendUint64(nil, uint64(w.Database.Size()))); err != nil {
 		return n, err
 	}
-	sum := &crcWriter{w: to}
-	size, err := w.Database.WriteTo(sum)
+	sum := crc32.New(castagnoli)
+	size, err := w.Database.WriteTo(io.MultiWriter(to, sum))
 	if err == nil {
-		_, err = to.Write(binary.BigEndian.AppendUint32(nil, sum.crc))
+		_, err = to.Write(binary.BigEndian.AppendUint32(nil, sum.Sum32()))
 	}
 	return n + size + aroundDatabase, err
-}
-
-// crcWriter sums up what is written through it.
-type crcWriter struct {
-	w   io.Writer
-	crc uint32
-}
-
-func (c *crcWriter) Write(b []byte) (int, error) {
-	n, err := c.w.Write(b)
-	c.crc = crc32.Update(c.crc, castagnoli, b[:n])
-	return n, err
 }
 
 // Close lets go of the database.
