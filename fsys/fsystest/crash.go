@@ -2,6 +2,7 @@ package fsystest
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 
@@ -35,21 +36,18 @@ func (c *content) crash(keep func() bool) []byte {
 func (f *Faulty) Crash(to string, keep func() bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	names := make(map[string]*content, len(f.disk.durable))
-	for name, c := range f.disk.durable {
-		names[name] = c
-	}
+	names := maps.Clone(f.disk.durable)
 	for _, c := range f.disk.changes {
 		if !keep() {
 			break
 		}
 		c.make(names)
 	}
-	if err := copyDirs(f.under, f.root, to); err != nil {
+	if err := copyDirs(f.under, f.disk.root, to); err != nil {
 		return err
 	}
 	for name, c := range names {
-		rest, err := filepath.Rel(f.root, name)
+		rest, err := filepath.Rel(f.disk.root, name)
 		if err != nil {
 			return err
 		}

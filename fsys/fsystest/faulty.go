@@ -66,24 +66,27 @@ type Fault struct {
 // moment; of the bytes written to a file since its last sync any subset of sectors, whole ones; the length that the file
 // had at any of these writes. Only what was written through this Faulty counts: whatever was there before is durable.
 type Faulty struct {
+	injector
 	under fsys.FS
-	root  string
-
-	mu    sync.Mutex
-	seq   int
-	fault func(Call) Fault
 	disk  *disk
 }
 
 // NewFaulty wraps under. Only what is below root is followed for Crash.
 func NewFaulty(under fsys.FS, root string) (*Faulty, error) {
 	d, err := loadDisk(under, filepath.Clean(root))
-	return &Faulty{under: under, root: filepath.Clean(root), disk: d}, err
+	return &Faulty{under: under, disk: d}, err
+}
+
+// injector numbers the calls of a Faulty or a Memory, and asks the test which of them fail.
+type injector struct {
+	mu    sync.Mutex // also guards the file system
+	seq   int
+	fault func(Call) Fault
 }
 
 // OnCall sets the function that decides about each call, nil for none. It runs in the goroutine of the caller, one call
-// at a time, and must not use this Faulty.
-func (f *Faulty) OnCall(fault func(Call) Fault) {
+// at a time, and must not use this file system.
+func (f *injector) OnCall(fault func(Call) Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fault = fault
@@ -97,7 +100,7 @@ func (f *Faulty) Calls() int {
 }
 
 // call counts a call and asks about it.
-func (f *Faulty) call(c Call) Fault {
+func (f *injector) call(c Call) Fault {
 	f.seq++
 	if f.fault == nil {
 		return Fault{}

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"pando/fsys"
@@ -17,13 +17,11 @@ import (
 // Memory is a file system in memory for simulations, with faults and power cuts as Faulty has them. Paths are absolute.
 // Directories and RemoveAll are durable at once.
 type Memory struct {
-	mu     sync.Mutex
+	injector
 	disk   *disk
 	dirs   map[string]bool
 	locked map[*content]*memoryFile
 	power  int // how often it was cut
-	seq    int
-	fault  func(Call) Fault
 }
 
 // NewMemory returns an empty file system.
@@ -32,13 +30,6 @@ func NewMemory() *Memory {
 		disk: &disk{names: map[string]*content{}, durable: map[string]*content{}},
 		dirs: map[string]bool{"/": true}, locked: map[*content]*memoryFile{},
 	}
-}
-
-// OnCall is Faulty.OnCall.
-func (m *Memory) OnCall(fault func(Call) Fault) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.fault = fault
 }
 
 // PowerCut leaves of everything what keep says, as Faulty.Crash does, but here. It is asked in the order of names. Every
@@ -54,7 +45,7 @@ func (m *Memory) PowerCut(keep func() bool) {
 	}
 	m.disk.changes = nil
 	m.disk.names = map[string]*content{}
-	for _, name := range sortedNames(m.disk.durable) {
+	for _, name := range slices.Sorted(maps.Keys(m.disk.durable)) {
 		b := m.disk.durable[name].crash(keep)
 		c := &content{now: b, durable: slices.Clone(b)}
 		m.disk.names[name], m.disk.durable[name] = c, c
@@ -77,7 +68,7 @@ func (m *Memory) Kill() {
 func (m *Memory) Synced(suffix string) (files [][]byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, name := range sortedNames(m.disk.durable) {
+	for _, name := range slices.Sorted(maps.Keys(m.disk.durable)) {
 		if strings.HasSuffix(name, suffix) {
 			files = append(files, m.disk.durable[name].durable)
 		}
@@ -85,20 +76,11 @@ func (m *Memory) Synced(suffix string) (files [][]byte) {
 	return files
 }
 
-func sortedNames(names map[string]*content) []string {
-	all := make([]string, 0, len(names))
-	for name := range names {
-		all = append(all, name)
-	}
-	slices.Sort(all)
-	return all
-}
-
 // do makes a call unless it is to fail.
 func (m *Memory) do(kind Kind, name string, call func() error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	fault := m.ask(kind, name, 0)
+	fault := m.call(Call{Kind: kind, Name: name})
 	err := fault.Err
 	if err == nil && !fault.Lie {
 		err = call()
@@ -107,14 +89,6 @@ func (m *Memory) do(kind Kind, name string, call func() error) error {
 		err = &fs.PathError{Op: string(kind), Path: name, Err: err}
 	}
 	return err
-}
-
-func (m *Memory) ask(kind Kind, name string, size int) Fault {
-	m.seq++
-	if m.fault == nil {
-		return Fault{}
-	}
-	return m.fault(Call{Seq: m.seq, Kind: kind, Name: name, Size: size})
 }
 
 // MkdirAll is FS.MkdirAll.

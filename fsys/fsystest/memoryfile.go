@@ -66,7 +66,7 @@ func (f *memoryFile) Write(b []byte) (int, error) {
 func (f *memoryFile) WriteAt(b []byte, off int64) (int, error) {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
-	fault := f.fs.ask(Write, f.name, len(b))
+	fault := f.fs.call(Call{Kind: Write, Name: f.name, Size: len(b)})
 	switch {
 	case f.closed || f.power != f.fs.power:
 		return 0, &fs.PathError{Op: string(Write), Path: f.name, Err: fs.ErrClosed}
