@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,7 +29,7 @@ func (f file) path() string { return filepath.Join(f.dir, f.name) }
 
 // listFiles returns the files that parse knows, oldest first. One that is moved to a later
 // directory meanwhile is listed once. A directory that cannot be read counts as empty.
-func listFiles(from fsys.FS, dirs []string, parse func(name string) (file, bool)) (all []file) {
+func listFiles(from fsys.FS, dirs []string, parse func(name string) (file, bool)) []file {
 	found := map[string]file{}
 	for _, dir := range dirs {
 		entries, _ := from.ReadDir(dir)
@@ -43,9 +44,7 @@ func listFiles(from fsys.FS, dirs []string, parse func(name string) (file, bool)
 			}
 		}
 	}
-	for _, f := range found {
-		all = append(all, f)
-	}
+	all := slices.Collect(maps.Values(found))
 	slices.SortFunc(all, func(a, b file) int { return cmp.Or(cmp.Compare(a.seq, b.seq), cmp.Compare(a.index, b.index)) })
 	return all
 }

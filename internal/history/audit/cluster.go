@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -222,10 +223,7 @@ func namesIn(v *store.View) map[uint64]string {
 
 // everybody returns the IDs of all members, and of this one even if it is not listed yet.
 func (c *Cluster) everybody(names map[uint64]string) []uint64 {
-	ids := []uint64{c.member.MemberID()}
-	for id := range names {
-		ids = append(ids, id)
-	}
+	ids := slices.AppendSeq([]uint64{c.member.MemberID()}, maps.Keys(names))
 	slices.Sort(ids)
 	return slices.Compact(ids)
 }
