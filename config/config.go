@@ -224,7 +224,7 @@ func (f *flags) config() (*Config, error) {
 	if err := f.cluster(c); err != nil {
 		return nil, err
 	}
-	if err := f.certificates(c); err != nil {
+	if err := f.tls(c); err != nil {
 		return nil, err
 	}
 	return c, f.finish(c)

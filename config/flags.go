@@ -47,7 +47,6 @@ type flags struct {
 	listenPeer, listenClient       urlList
 	advertisePeer, advertiseClient urlList
 	listenHTTP, listenMetrics      urlList
-	metrics                        choice
 	reusePort                      bool
 	initialCluster                 string
 	clusterState                   choice

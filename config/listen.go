@@ -1,9 +1,6 @@
 package config
 
-import (
-	"flag"
-	"slices"
-)
+import "flag"
 
 // listenFlags are those that etcd 3.x has about where and how to listen.
 func (f *flags) listenFlags(s *flag.FlagSet) {
@@ -14,8 +11,7 @@ func (f *flags) listenFlags(s *flag.FlagSet) {
 	s.Var(&f.listenMetrics, "listen-metrics-urls",
 		"Extra `URLs` that serve only /metrics, /health, /livez and /readyz. They accept at most 20 "+
 			"connections. The client port still serves these paths too.")
-	f.metrics = choice{value: "basic", of: []string{"basic", "extensive"}}
-	s.Var(&f.metrics, "metrics",
+	s.Var(&choice{value: "basic", of: []string{"basic", "extensive"}}, "metrics",
 		"Level of `detail` of the metrics in etcd: basic or extensive. The flag has no effect, because Pando "+
 			"always serves all metrics.")
 	s.BoolVar(&f.reusePort, "socket-reuse-port", false,
@@ -57,17 +53,4 @@ func (f *flags) sockets(c *Config) {
 			port[i].ReusePort = f.reusePort
 		}
 	}
-}
-
-// certificates is tls for the metrics URLs as well: they have the certificates of the client port.
-func (f *flags) certificates(c *Config) error {
-	clients := c.ListenClient
-	defer func() { c.ListenClient = clients }()
-	c.ListenClient = slices.Clone(clients)
-	for _, l := range c.ListenMetrics {
-		if l.Secure() {
-			c.ListenClient = append(c.ListenClient, l)
-		}
-	}
-	return f.tls(c)
 }

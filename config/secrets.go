@@ -38,28 +38,17 @@ func withoutUsers(text string) string {
 // one, or at a blank.
 func eachUser(text string, with func(user string) string) string {
 	const begin = "://"
-	var b strings.Builder
-	for {
-		i := strings.Index(text, begin)
-		if i < 0 {
-			b.WriteString(text)
-			return b.String()
-		}
-		i += len(begin)
-		b.WriteString(text[:i])
-		text = text[i:]
-		end := len(text)
-		if next := strings.Index(text, begin); next >= 0 {
-			end = next
-		}
-		if blank := strings.IndexAny(text[:end], " \t\r\n"); blank >= 0 {
+	parts := strings.Split(text, begin)
+	for i, part := range parts[1:] {
+		end := len(part)
+		if blank := strings.IndexAny(part, " \t\r\n"); blank >= 0 {
 			end = blank
 		}
-		if at := strings.LastIndexByte(text[:end], '@'); at >= 0 {
-			b.WriteString(with(text[:at]))
-			text = text[at:]
+		if at := strings.LastIndexByte(part[:end], '@'); at >= 0 {
+			parts[i+1] = with(part[:at]) + part[at:]
 		}
 	}
+	return strings.Join(parts, begin)
 }
 
 // withoutValue is the message of an error about a value, without any part of that value: the name

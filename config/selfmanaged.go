@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -150,10 +151,7 @@ func (f *flags) dropImageURLs() {
 }
 
 func (f *flags) hasCertificateDir() bool {
-	dir := f.dataDir
-	if dir == "" {
-		dir = f.name + datadir.DefaultSuffix
-	}
+	dir := cmp.Or(f.dataDir, f.name+datadir.DefaultSuffix)
 	return datadir.IsSelfManaged(dir)
 }
 

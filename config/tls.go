@@ -84,7 +84,9 @@ func (f *flags) tls(c *Config) (err error) {
 	if c.PeerTLS, err = f.portTLS("peer-", "peer", c.ListenPeer, c.AdvertisePeer); err != nil {
 		return err
 	}
-	c.ClientTLS, err = f.portTLS("", "client", c.ListenClient, c.AdvertiseClient)
+	// Metrics URLs with TLS have the certificates of the client port.
+	metrics := slices.DeleteFunc(slices.Clone(c.ListenMetrics), func(l Listen) bool { return !l.Secure() })
+	c.ClientTLS, err = f.portTLS("", "client", slices.Concat(c.ListenClient, metrics), c.AdvertiseClient)
 	return err
 }
 

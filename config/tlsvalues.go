@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -67,15 +68,11 @@ func (s *suites) Set(text string) error {
 // suite finds a cipher suite by any of its names.
 func suite(name string) (id uint16, ok bool) {
 	name = strings.ToUpper(name)
-	if iana, known := opensslSuites[name]; known {
-		name = iana
-	}
+	name = cmp.Or(opensslSuites[name], name)
 	name = strings.ReplaceAll(name, "-", "_")
-	for _, all := range [][]*tls.CipherSuite{tls.CipherSuites(), tls.InsecureCipherSuites()} {
-		for _, c := range all {
-			if name == c.Name || name+"_SHA256" == c.Name && strings.HasSuffix(name, "_POLY1305") { // Go's own old name
-				return c.ID, true
-			}
+	for _, c := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
+		if name == c.Name || name+"_SHA256" == c.Name && strings.HasSuffix(name, "_POLY1305") { // Go's own old name
+			return c.ID, true
 		}
 	}
 	return 0, false
