@@ -200,22 +200,17 @@ func (w *work) attend(ctx context.Context, done <-chan struct{}) (stopped time.T
 	interrupted := ctx.Done()
 	bar := newBar(w)
 	defer bar.finish()
-	second := time.NewTicker(time.Second)
-	defer second.Stop()
-	draw := time.NewTicker(drawEvery)
-	defer draw.Stop()
+	second := time.Tick(time.Second)
+	draw := time.Tick(drawEvery)
 	for {
 		select {
 		case <-done:
-			if stopped.IsZero() {
-				stopped = time.Now()
-			}
-			return stopped
+			return cmp.Or(stopped, time.Now())
 		case <-interrupted:
 			stopped, interrupted = time.Now(), nil
-		case <-second.C:
+		case <-second:
 			w.rec.tick()
-		case <-draw.C:
+		case <-draw:
 			bar.draw()
 		}
 	}

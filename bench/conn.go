@@ -116,17 +116,13 @@ func (c *conn) end() error {
 func (c *conn) open(ctx context.Context) error {
 	soon, cancel := context.WithTimeout(ctx, dialPatience)
 	defer cancel()
-	nc, err := new(net.Dialer).DialContext(soon, "tcp", c.host)
+	dial := new(net.Dialer).DialContext
+	if c.tls != nil {
+		dial = (&tls.Dialer{Config: c.tls}).DialContext
+	}
+	nc, err := dial(soon, "tcp", c.host)
 	if err != nil {
 		return err
-	}
-	if c.tls != nil {
-		secure := tls.Client(nc, c.tls)
-		if err := secure.HandshakeContext(soon); err != nil {
-			nc.Close()
-			return err
-		}
-		nc = secure
 	}
 	c.nc, c.detach, c.renewed = nc, context.AfterFunc(ctx, func() { nc.Close() }), time.Time{}
 	if c.in == nil {

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -27,13 +28,7 @@ func newBar(w *work) *bar {
 	if w.run.progress == nil {
 		return b
 	}
-	total := w.pace.count
-	if total == 0 {
-		total = int64(w.pace.length)
-	}
-	if total == 0 {
-		total = -1 // until Ctrl-C
-	}
+	total := cmp.Or(w.pace.count, int64(w.pace.length), -1) // -1: until Ctrl-C
 	b.bar = progressbar.NewOptions64(total,
 		progressbar.OptionSetWriter(w.run.progress), progressbar.OptionClearOnFinish(), progressbar.OptionSetWidth(barWidth),
 		progressbar.OptionSetDescription(w.what), progressbar.OptionSetElapsedTime(true), progressbar.OptionSetPredictTime(true),
