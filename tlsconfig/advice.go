@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -117,11 +118,7 @@ func (s *Source) adviseCertificate(err error, sent []*x509.Certificate) advice {
 	}
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if !ok {
-		a := t.explain(sent)
-		if a.text == "" {
-			return advisef("its certificate is not signed by a CA %s", t.where)
-		}
-		return a
+		return cmp.Or(t.explain(sent), advisef("its certificate is not signed by a CA %s", t.where))
 	}
 	what := "its certificate"
 	if len(sent) > 0 && invalid.Cert != sent[0] {
