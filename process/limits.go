@@ -66,9 +66,7 @@ func readLimits(root string, allowed int) Limits {
 	}
 	for _, dir := range groups(proc, root, "memory") {
 		for _, file := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
-			if n, ok := number(dir, file); ok {
-				l.limitMemory(n)
-			}
+			l.limitMemory(number(dir, file))
 		}
 	}
 	return l
@@ -133,23 +131,23 @@ func quota(dir string) float64 {
 		}
 		return math.Inf(1)
 	}
-	micros, ok := number(dir, "cpu.cfs_quota_us")
-	every, known := number(dir, "cpu.cfs_period_us")
-	if ok && known && micros > 0 && every > 0 { // -1 is no limit
+	micros := number(dir, "cpu.cfs_quota_us")
+	every := number(dir, "cpu.cfs_period_us")
+	if micros > 0 && every > 0 { // -1 is no limit
 		return float64(micros) / float64(every)
 	}
 	return math.Inf(1)
 }
 
-// number reads a file that holds one; false if there is no such file or it says "max".
-func number(dir, file string) (int64, bool) {
+// number reads a file that holds one; 0 if there is no such file or it says "max".
+func number(dir, file string) int64 {
 	text, err := os.ReadFile(filepath.Join(dir, file))
 	if err != nil {
-		return 0, false
+		return 0
 	}
 	var n int64
-	_, err = fmt.Sscan(string(text), &n)
-	return n, err == nil
+	_, _ = fmt.Sscan(string(text), &n) // an error leaves n at 0
+	return n
 }
 
 // Report says so in the log if this process may use less than the machine has, or if this build
