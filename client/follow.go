@@ -114,7 +114,7 @@ func (f *follower) begin(ctx context.Context) error {
 		f.o.Known = nil // it may be large
 		return nil
 	}
-	found, index, err := f.read(ctx)
+	found, index, err := f.read(ctx, f.o.Recursive)
 	if err != nil {
 		return err
 	}
@@ -161,15 +161,8 @@ func (f *follower) say(event *Response) error {
 // checkIndex finds out whether the cluster that is back has an older state than the one that was lost, as
 // after a restore. A watch would wait there until its index has come again.
 func (f *follower) checkIndex(ctx context.Context) error {
-	r, err := f.client.Get(ctx, f.key, GetOptions{Quorum: true})
-	index := uint64(0)
-	var refused *Error
-	switch {
-	case err == nil:
-		index = r.Index
-	case errors.As(err, &refused) && isMissing(err):
-		index = refused.Index
-	default:
+	_, index, err := f.read(ctx, false)
+	if err != nil {
 		return err
 	}
 	if index+1 < f.watcher.next {
@@ -194,9 +187,9 @@ func stateOf(seed maphash.Seed, n *Node) state {
 }
 
 // read returns everything that is followed, and the index at which it was so. A key that does not exist is
-// an empty listing.
-func (f *follower) read(ctx context.Context) (listing, uint64, error) {
-	r, err := f.client.Get(ctx, f.key, GetOptions{Recursive: f.o.Recursive, Quorum: true})
+// an empty listing. A caller that needs only the index leaves recursive off.
+func (f *follower) read(ctx context.Context, recursive bool) (listing, uint64, error) {
+	r, err := f.client.Get(ctx, f.key, GetOptions{Recursive: recursive, Quorum: true})
 	if refused, ok := errors.AsType[*Error](err); ok && isMissing(err) {
 		return nil, refused.Index, nil
 	}
@@ -218,7 +211,7 @@ func (f *follower) listed(root *Node) (found listing) {
 
 // catchUp tells the difference between what is remembered and what is there, and goes on from there.
 func (f *follower) catchUp(ctx context.Context, why string) error {
-	found, index, err := f.read(ctx)
+	found, index, err := f.read(ctx, f.o.Recursive)
 	if err != nil {
 		return err
 	}
