@@ -115,7 +115,6 @@ func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) b
 		case <-settled:
 			runtime.GC() // What was read from the disk is garbage now, as much as there is in use, and would stay for minutes.
 			process.ReleaseProgram()
-			continue
 		case sig := <-signals:
 			signal.Reset(process.StopSignals...)
 			log.Info("received "+sig.String()+" signal, shutting down...", zap.String("signal", sig.String()), logmark.Routine)
