@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -102,8 +103,5 @@ func (s *Service) hash(ctx context.Context, from, password string) (string, erro
 		hash, failed = bcrypt.GenerateFromPassword([]byte(password[:min(len(password), maxPassword)]), s.cost)
 		return true
 	})
-	if err == nil {
-		err = failed
-	}
-	return string(hash), err
+	return string(hash), cmp.Or(err, failed)
 }

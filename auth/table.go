@@ -79,18 +79,12 @@ func (s *Service) unreadable(kind, name string, err error) {
 		logmark.Clients)
 }
 
-// children yields the files in a directory below /2. records may be nil.
+// children yields the nodes in a directory below /2. records may be nil.
 func children(records *store.Node, name string) func(yield func(*store.Node) bool) {
-	return func(yield func(*store.Node) bool) {
-		if child(records, name) == nil {
-			return
-		}
-		for n := range records.Child(name).Children() {
-			if !n.Dir() && !yield(n) {
-				return
-			}
-		}
+	if dir := child(records, name); dir != nil {
+		return dir.Children()
 	}
+	return func(func(*store.Node) bool) {}
 }
 
 // role returns a role, or nil if there is none of that name.

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 )
@@ -35,10 +36,7 @@ func (u User) withRoot() User {
 // merge returns the user with the changes of a request. The hash is that of a new password, or empty. The answer for what
 // changes nothing is the reference's, which takes null for a list that is not empty.
 func (u User) merge(in User, hash string) (User, error) {
-	out := User{User: u.User, Password: u.Password, Roles: unique(u.Roles)}
-	if hash != "" {
-		out.Password = hash
-	}
+	out := User{User: u.User, Password: cmp.Or(hash, u.Password), Roles: unique(u.Roles)}
 	for _, role := range in.Grant {
 		i, found := slices.BinarySearch(out.Roles, role)
 		if found {
