@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
@@ -51,9 +52,6 @@ func DefaultLimits() Limits {
 // body of a long listing, and writes to an HTTP/2 client that reads nothing. Errors of connections
 // are logged at debug level, because clients cause them.
 func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
-	if log == nil {
-		log = zap.NewNop()
-	}
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
@@ -74,6 +72,6 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		},
 	}
 	// NewStdLogAt refuses only levels that do not exist.
-	s.ErrorLog, _ = zap.NewStdLogAt(log, zap.DebugLevel)
+	s.ErrorLog, _ = zap.NewStdLogAt(cmp.Or(log, zap.NewNop()), zap.DebugLevel)
 	return s
 }

@@ -145,17 +145,17 @@ func New(s Server, o Options) http.Handler {
 }
 
 func (o *Options) setDefaults(s Server) {
-	if o.Logger == nil {
-		o.Logger = zap.NewNop()
-	}
+	o.Logger = cmp.Or(o.Logger, zap.NewNop())
+	o.Observer = cmp.Or[Observer](o.Observer, noObserver{})
+	o.Limits = cmp.Or(o.Limits, DefaultLimits())
 	if o.Now == nil {
 		o.Now = time.Now
 	}
 	if o.Alarms == nil {
 		o.Alarms = func() Alarms { return Alarms{} }
 	}
-	if o.Observer == nil {
-		o.Observer = noObserver{}
+	if o.EngineStatus == nil {
+		o.EngineStatus = func(context.Context) (json.RawMessage, error) { return nil, nil }
 	}
 	if o.Auth == nil {
 		o.Auth = auth.NewService(s, o.Logger)
@@ -163,9 +163,6 @@ func (o *Options) setDefaults(s Server) {
 	if o.Guard == nil {
 		o.Guard = access.New(access.Options{Member: s, V2: o.Auth})
 		o.Guard.SetCaughtUp()
-	}
-	if o.Limits == (Limits{}) {
-		o.Limits = DefaultLimits()
 	}
 	if o.Budget == nil {
 		o.Budget = budget.New(budget.Options{Watchers: o.Limits.Watchers, Logger: o.Logger})

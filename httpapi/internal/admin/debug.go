@@ -20,7 +20,7 @@ import (
 
 // Debug serves /debug/vars and /config/local/log.
 type Debug struct {
-	EngineStatus func(context.Context) (json.RawMessage, error) // may be nil
+	EngineStatus func(context.Context) (json.RawMessage, error) // a nil result is shown as null
 	SetLogLevel  func(name string) (known bool)
 	Logger       *zap.Logger
 }
@@ -52,7 +52,7 @@ func (d *Debug) ServeVars(w http.ResponseWriter, r *http.Request) {
 	}
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
-	engine, err := d.engine(r)
+	engine, err := d.EngineStatus(r.Context())
 	if err != nil && !errors.Is(err, r.Context().Err()) {
 		d.Logger.Debug("raft status unavailable", zap.Error(err))
 	}
@@ -71,14 +71,6 @@ func (d *Debug) ServeVars(w http.ResponseWriter, r *http.Request) {
 		separator = ",\n"
 	}
 	_, _ = io.WriteString(w, "\n}\n")
-}
-
-// engine is the state of the replication engine as JSON, null if it cannot be had.
-func (d *Debug) engine(r *http.Request) (json.RawMessage, error) {
-	if d.EngineStatus == nil {
-		return nil, nil
-	}
-	return d.EngineStatus(r.Context())
 }
 
 // ServeProfile serves the profiles of the whole process. Nothing else may reach the handlers: one of them holds a processor

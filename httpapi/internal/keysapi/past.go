@@ -62,8 +62,7 @@ func momentOf(query url.Values, now time.Time) (m moment, err error) {
 		case given > 1:
 			return m, store.NewError(store.CodeInvalidField, `give only one of "index", "revision", "time" and "ago"`, 0)
 		case m.time.After(now.Add(clockSlack)):
-			cause := "that time is in the future: it is " + now.UTC().Format(time.RFC3339)
-			return m, store.NewError(store.CodeInvalidField, cause, 0)
+			return m, wire.InvalidField("that time is in the future: it is %s", now.UTC().Format(time.RFC3339))
 		}
 	}
 	return m, nil

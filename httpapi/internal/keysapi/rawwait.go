@@ -13,6 +13,7 @@ import (
 	"pando/httpapi/internal/wire"
 	"pando/internal/guard/budget"
 	"pando/internal/history/traffic"
+	"pando/internal/wait"
 	"pando/store"
 )
 
@@ -72,9 +73,7 @@ func (k *keyWait) waitAndAnswer(w http.ResponseWriter, r *http.Request, a *addit
 	wake, woken := newWaker()
 	k.startTimer(a, wake)
 	for !k.answerIfDue(w, wake) {
-		select {
-		case <-woken:
-		case <-r.Context().Done():
+		if !wait.For(r.Context(), woken) {
 			panic(http.ErrAbortHandler) // returning would send 200, which reads as an empty value
 		}
 	}

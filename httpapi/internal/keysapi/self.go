@@ -350,9 +350,8 @@ func (s *self) event(e *eventhistory.Event) *eventhistory.Event {
 	seen := &eventhistory.Event{Action: e.Action, Node: e.Node}
 	seen.Node.Key = s.shown(e.Node.Key)
 	if e.PrevNode != nil {
-		before := *e.PrevNode
-		before.Key = seen.Node.Key
-		seen.PrevNode = &before
+		seen.PrevNode = new(*e.PrevNode)
+		seen.PrevNode.Key = seen.Node.Key
 	}
 	return seen
 }
