@@ -41,12 +41,10 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 		return nil, asStatus(err)
 	}
 	if r.Physical && done.Physc != nil {
-		select {
-		case <-done.Physc:
-			s.db.Commit() // or it would begin again after a crash
-		case <-ctx.Done():
+		if !wait.For(ctx, done.Physc) {
 			return nil, asStatus(ctx.Err())
 		}
+		s.db.Commit() // or it would begin again after a crash
 	}
 	answer := done.Resp.(*pb.CompactionResponse)
 	s.fill(answer.Header)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/wait"
 )
 
 // healthServer is gRPC's own health check. It says what /health says.
@@ -57,9 +58,7 @@ func (h *healthServer) Watch(r *grpc_health_v1.HealthCheckRequest, stream grpc.S
 			}
 			last = now.Status
 		}
-		select {
-		case <-time.After(healthPause):
-		case <-stream.Context().Done():
+		if !wait.Sleep(stream.Context(), healthPause) {
 			return status.FromContextError(stream.Context().Err()).Err()
 		}
 	}

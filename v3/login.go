@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -130,10 +131,7 @@ func (a *authServer) verify(ctx context.Context, who v2auth.Credentials) error {
 
 // busy is the error for a client that did not get its turn.
 func busy(ctx context.Context) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return rpctypes.ErrGRPCRequestTooManyRequests
+	return cmp.Or(ctx.Err(), rpctypes.ErrGRPCRequestTooManyRequests)
 }
 
 // hashed returns what the log has of a new password: a random one in its place, and its hash. etcd 3.4

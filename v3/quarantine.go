@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -77,10 +78,7 @@ func (c *core) quarantineStream(server any, stream grpc.ServerStream, info *grpc
 	defer cancel()
 	defer context.AfterFunc(serving, cancel)()
 	err := method(server, servedStream{streamWith{stream, ctx}, serving})
-	if refused := quarantined(serving); refused != nil {
-		return refused
-	}
-	return err
+	return cmp.Or(quarantined(serving), err)
 }
 
 // servedStream sends nothing once serving has ended.

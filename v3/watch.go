@@ -196,9 +196,6 @@ func (w *watches) permit(watch *watcher) error {
 	return w.s.authorizer.mayWatch(w.stream.Context(), watch, cmp.Or(watch.from, watch.created+1))
 }
 
-// toLast reports whether a range goes to the last key.
-func toLast(end []byte) bool { return len(end) == 1 && end[0] == 0 }
-
 func (w *watches) handle(r *pb.WatchRequest) error {
 	switch {
 	case r.GetCreateRequest() != nil:
@@ -266,7 +263,7 @@ func (w *watches) begin(r *pb.WatchCreateRequest, revision int64) (id int64, err
 	case denied != nil:
 		w.s.callers.recordRefusal(w.client, pb.Watch_Watch_FullMethodName, r, denied)
 		return 0, denied
-	case len(r.RangeEnd) > 0 && !toLast(r.RangeEnd) && string(r.Key) >= string(r.RangeEnd):
+	case v3db.IsEmptyRange(r.Key, r.RangeEnd):
 		return 0, mvcc.ErrEmptyWatcherRange
 	case r.WatchId != 0 && w.byID[r.WatchId] != nil:
 		return 0, mvcc.ErrWatcherDuplicateID

@@ -30,7 +30,7 @@ func NotBesideEtcd(what string) error {
 // AlikeInEtcd3 refuses a request that an etcd beside this member would carry out differently.
 func (p Preflight) AlikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) error {
 	switch grant := r.GetAuthRoleGrantPermission().GetPerm(); {
-	case grant != nil && (len(grant.Key) == 0 || endsBeforeItBegins(grant.Key, grant.RangeEnd)):
+	case grant != nil && (len(grant.Key) == 0 || IsEmptyRange(grant.Key, grant.RangeEnd)):
 		return auth.ErrInvalidAuthMgmt // etcd 3.4.23 would grant it
 	case r.GetLeaseGrant().GetID() < 0, r.GetLeaseGrant().GetID() == math.MaxInt64:
 		return NotBesideEtcd("etcd may forget a lease with a negative ID, or with the highest, when it starts")
@@ -64,7 +64,8 @@ func (p Preflight) mayRevoke(r *pb.InternalRaftRequest) error {
 	return nil
 }
 
-func endsBeforeItBegins(key, end []byte) bool {
+// IsEmptyRange reports whether a range ends at or before its first key.
+func IsEmptyRange(key, end []byte) bool {
 	return len(end) > 0 && string(end) != "\x00" && bytes.Compare(key, end) >= 0
 }
 

@@ -7,8 +7,6 @@ import (
 	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
-
-	"pando/share"
 )
 
 // asTxn returns a put, a deletion or a transaction as a transaction, and nil for other requests.
@@ -33,8 +31,7 @@ func anyOp(t *pb.TxnRequest, matches func(*pb.RequestOp) bool) bool {
 
 func deletesEmptyRange(op *pb.RequestOp) bool {
 	r := op.GetRequestDeleteRange()
-	end := string(r.GetRangeEnd())
-	return end != "" && end != share.NoEnd && end <= string(r.Key)
+	return IsEmptyRange(r.GetKey(), r.GetRangeEnd())
 }
 
 func isRange(op *pb.RequestOp) bool { return op.GetRequestRange() != nil }

@@ -12,8 +12,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 )
 
-// revisionBytes is the length of a record's key in the file.
-const revisionBytes = 17
+// revisionBytes is the length of a record's key in the file: two numbers and an underscore.
+// A tombstone has a t after them.
+const revisionBytes = 8 + 1 + 8
 
 // maxStep is how many revisions apart two records may be to be read in one pass. Stepping over more
 // records takes longer than seeking.

@@ -67,21 +67,18 @@ func (c *recordCheck) add(bucket, key, value []byte) error {
 	return nil
 }
 
-// revisionSize is that of two numbers and an underscore. A tombstone has a t after them.
-const revisionSize = 8 + 1 + 8
-
 func isRevision(b []byte) bool {
-	return len(b) >= revisionSize && b[0] < 0x80 && b[8] == '_' && b[9] < 0x80 &&
-		(len(b) == revisionSize || string(b[revisionSize:]) == "t")
+	return len(b) >= revisionBytes && b[0] < 0x80 && b[8] == '_' && b[9] < 0x80 &&
+		(len(b) == revisionBytes || string(b[revisionBytes:]) == "t")
 }
 
 func (c *recordCheck) readable(bucket, key, value []byte) bool {
 	switch string(bucket) {
 	case "key":
-		if !isRevision(key) || bytes.Equal(key[:revisionSize], c.revision) {
+		if !isRevision(key) || bytes.Equal(key[:revisionBytes], c.revision) {
 			return false
 		}
-		c.revision = key[:revisionSize]
+		c.revision = key[:revisionBytes]
 		return isMessage(value)
 	case "lease":
 		return len(key) == 8 && proto.Unmarshal(value, &leasepb.Lease{}) == nil
