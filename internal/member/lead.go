@@ -18,9 +18,6 @@ func (m *Member) MemberID() uint64 { return m.Status().MemberID }
 // Leader is the leader's ID, 0 if none is known.
 func (m *Member) Leader() uint64 { return m.Status().Leader }
 
-// WatchLeader returns the leader, and a channel that is closed when there is another, or none.
-func (m *Member) WatchLeader() (leader uint64, changed <-chan struct{}) { return m.observer.watch() }
-
 // LeadsIn returns the term in which this member has a leader's duties, or 0. It has none while it hears
 // no quorum. Nor has a quarantined leader: it would decide for everybody from a state that is wrong.
 func (m *Member) LeadsIn() uint64 {

@@ -69,7 +69,8 @@ func New(ctx context.Context, o Options) *Member {
 	return &Member{
 		Options: o, Compat: &compat.Cluster{Store: o.Store}, life: ctx,
 		guarded: make(chan struct{}), open: make(chan struct{}), ruleTurn: make(chan struct{}, 1),
-		observer: observer{Metrics: o.Metrics}, lockout: lockout{dir: o.Config.SnapDir, log: o.Log},
+		observer:     observer{Metrics: o.Metrics, changed: make(chan struct{})},
+		lockout:      lockout{dir: o.Config.SnapDir, log: o.Log},
 		lockoutEtcd2: lockout{dir: filepath.Dir(o.Config.SnapDir), log: o.Log}, listSettled: make(chan struct{}),
 	}
 }

@@ -15,7 +15,7 @@ type observer struct {
 	mu          sync.Mutex
 	leader      uint64        // 0 if there is none
 	former      uint64        // the leader before that
-	changed     chan struct{} // nil until somebody wants to know
+	changed     chan struct{} // closed and replaced at each change of the leader
 	firstLeader time.Time     // when this process first knew a leader; zero until then
 	lastLeader  time.Time     // when it last lost a leader
 	elected     [5]time.Time  // when the last few leaders took over from another member, the oldest first
@@ -49,10 +49,8 @@ func (o *observer) LeaderChanged(leader uint64) {
 		pushNow(o.elected[:])
 	}
 	o.leader = leader
-	if o.changed != nil {
-		close(o.changed)
-		o.changed = nil
-	}
+	close(o.changed)
+	o.changed = make(chan struct{})
 }
 
 // LastLeader returns the leader or, if there is none, the last leader that this process has known.
@@ -79,13 +77,11 @@ func (o *observer) leaderTimes() (first, last time.Time) {
 	return o.firstLeader, o.lastLeader
 }
 
-func (o *observer) watch() (leader uint64, changed <-chan struct{}) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.changed == nil {
-		o.changed = make(chan struct{})
-	}
-	return o.leader, o.changed
+// WatchLeader returns the leader, and a channel that is closed when there is another, or none.
+func (m *Member) WatchLeader() (leader uint64, changed <-chan struct{}) {
+	m.observer.mu.Lock()
+	defer m.observer.mu.Unlock()
+	return m.observer.leader, m.observer.changed
 }
 
 // Synced adds the shorter of the last two syncs to the mean, because a single pause does not mean

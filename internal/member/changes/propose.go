@@ -36,7 +36,6 @@ func (c change) describe(name string) string {
 func (cs *Changes) changeHere(ctx context.Context, c change) error {
 	known, _ := cs.m.View().Member(c.ID) // a removal takes the name away
 	err := cs.propose(ctx, c)
-	var unsafe *raft.UnsafeError
 	switch {
 	case err == nil:
 		cs.m.Log.Info(c.describe(cmp.Or(known.Name, "a member")), zap.String("id", raft.FormatID(c.ID)), logmark.Routine)
@@ -51,7 +50,7 @@ func (cs *Changes) changeHere(ctx context.Context, c change) error {
 		return errNoLearners
 	case errors.Is(err, raft.ErrMemberAnswers):
 		return ErrMemberAnswers
-	case errors.As(err, &unsafe):
+	case errors.As(err, new(*raft.UnsafeError)):
 		return outcome.New(outcome.Conflict, err.Error())
 	case errors.Is(err, raft.ErrTooManyRequests):
 		return errTooManyChanges

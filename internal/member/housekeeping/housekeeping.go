@@ -18,15 +18,10 @@ import (
 	"pando/internal/logs/seldom"
 	"pando/internal/member"
 	"pando/internal/member/clock"
+	"pando/internal/member/v3gate"
 	"pando/internal/wait"
 	"pando/store"
 )
-
-// Versions keeps the cluster's version.
-type Versions interface {
-	VersionDue() bool
-	SettleVersion()
-}
 
 // Duty is what a feature has to write once the member has published its record.
 type Duty interface {
@@ -39,7 +34,7 @@ type Loop struct {
 	Member   *member.Member
 	Clock    *clock.Clock
 	Record   *Record
-	Versions Versions
+	Versions *v3gate.Gate // keeps the cluster's version
 	Duties   []Duty
 
 	synced     time.Time // when the clock was last proposed

@@ -66,10 +66,6 @@ func (l *Links) ReportAbsences(ctx context.Context) {
 	}
 }
 
-func (l *Links) lastFailure(id uint64) (urls []string, cause string) {
-	return l.transport.Load().LastFailure(id)
-}
-
 // absences logs one line when a member leaves, and one when it is back.
 type absences struct {
 	log     *zap.Logger

@@ -111,7 +111,6 @@ func New(m *member.Member, mark *founding.Mark) *Links {
 // Start starts the transport of a member that has started.
 func (l *Links) Start(o Options) error {
 	l.o = o
-	l.absences = absences{log: l.m.Log, name: l.Name, failure: l.lastFailure, of: map[uint64]absence{}}
 	t, err := transport.New(transport.Config{
 		MemberID: l.m.MemberID(), ClusterID: l.m.ClusterID(), PeerURLs: l.m.Config.AdvertisePeer,
 		Handler: l, TLS: o.TLS, Etcd3: o.Etcd3, Logger: o.Log, Name: l.Name,
@@ -128,6 +127,7 @@ func (l *Links) Start(o Options) error {
 	if err != nil {
 		return err
 	}
+	l.absences = absences{log: l.m.Log, name: l.Name, failure: t.LastFailure, of: map[uint64]absence{}}
 	t.Start()
 	l.mu.Lock()
 	for _, m := range o.Joined {

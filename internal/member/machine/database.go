@@ -99,8 +99,5 @@ type skipped struct {
 func (s *skipped) add(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.counts == nil {
-		s.counts = map[string]int{}
-	}
 	s.counts[name]++
 }

@@ -86,6 +86,7 @@ func New(o Options) *Machine {
 	o.Lockout = cmp.Or[Lockout](o.Lockout, noLockout{})
 	o.LockoutEtcd2 = cmp.Or[Lockout](o.LockoutEtcd2, noLockout{})
 	m := &Machine{store: o.Store, share: sharing, log: o.Logger, options: o}
+	m.skipped.counts = map[string]int{}
 	if o.Audit != nil {
 		m.witness = &witness{log: o.Audit}
 		o.V3.Witness = m.witness
