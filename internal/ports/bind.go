@@ -1,6 +1,7 @@
 package ports
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,10 +119,7 @@ func resolve(a config.Listen) (socketAddr, error) {
 	if err != nil {
 		return socketAddr{}, fmt.Errorf("cannot listen on %s: %w", a.URL, err)
 	}
-	if host == "" {
-		host = "::"
-	}
-	ips, err := urls.Resolve(context.Background(), host)
+	ips, err := urls.Resolve(context.Background(), cmp.Or(host, "::"))
 	if err != nil {
 		return socketAddr{}, fmt.Errorf("cannot listen on %s: %w; write an address of this machine, or http://0.0.0.0:%s for all", a.URL, err, port)
 	}

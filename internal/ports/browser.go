@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/host/netaddr"
 	v3 "pando/v3"
 )
 
@@ -76,12 +77,7 @@ func (p *Ports) refuseOtherNames(at []config.Listen, h http.Handler) http.Handle
 	if len(p.cfg.Hosts) == 0 && !byDefault || slices.Contains(p.cfg.Hosts, "*") {
 		return h
 	}
-	own := slices.Concat(p.cfg.Hosts, Hosts(p.cfg))
-	for _, advertised := range p.cfg.AdvertiseClient {
-		if u, err := url.Parse(advertised); err == nil {
-			own = append(own, u.Hostname())
-		}
-	}
+	own := slices.Concat(p.cfg.Hosts, Hosts(p.cfg), netaddr.Hosts(p.cfg.AdvertiseClient))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil || !directlyFromBrowser(r.Header) || isOwnName(own, r.Host) {
 			h.ServeHTTP(w, r)

@@ -31,8 +31,9 @@ type RPC interface {
 	Gateway() http.Handler // JSON
 }
 
-// Batcher lets many writes go through the log without a goroutine for each.
-type Batcher interface {
+// Served is the member whose clients a port serves. The first four methods let many writes go
+// through the log without a goroutine for each.
+type Served interface {
 	// Opened is closed when keys are served, and Crowded reports whether writes come several at a time.
 	Opened() <-chan struct{}
 	Crowded() bool
@@ -40,11 +41,6 @@ type Batcher interface {
 	MayWait(key string, deletes bool) bool
 	// Drive is called once after the handlers of requests that came together.
 	Drive()
-}
-
-// Served is the member whose clients a port serves.
-type Served interface {
-	Batcher
 	// AwaitOpen waits for Opened as long as a request would.
 	AwaitOpen(ctx context.Context) error
 	// SendsElsewhere reports whether a client that this member refuses should try another member.
