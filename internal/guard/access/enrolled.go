@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
+	"maps"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -65,11 +66,8 @@ func (g *guesses) allow(from string, now time.Time) bool {
 		g.byFrom = map[netip.Prefix]*rate.Limiter{}
 	}
 	if g.byFrom[key] == nil {
-		for other, l := range g.byFrom {
-			if l.TokensAt(now) >= guessBurst {
-				delete(g.byFrom, other)
-			}
-		}
+		rested := func(_ netip.Prefix, l *rate.Limiter) bool { return l.TokensAt(now) >= guessBurst }
+		maps.DeleteFunc(g.byFrom, rested)
 		if len(g.byFrom) >= maxGuessers {
 			key = netip.Prefix{}
 		}

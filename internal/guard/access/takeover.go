@@ -106,10 +106,6 @@ func LastRunByEtcd34(v *store.View, member uint64) bool {
 
 // HasV2Keys reports whether the v2 API has any key or directory.
 func HasV2Keys(v *store.View) bool {
-	if keys, err := v.Lookup(store.KeysPrefix); err == nil {
-		for range keys.Children() {
-			return true
-		}
-	}
-	return false
+	keys, missing := v.Lookup(store.KeysPrefix)
+	return missing == nil && keys.Len() > 0
 }
