@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -130,13 +131,6 @@ func (w *WAL) advance(length int, crc uint32) {
 	w.appended.Add(int64(length))
 }
 
-func orShort(err error) error {
-	if err == nil {
-		return io.ErrShortWrite
-	}
-	return err
-}
-
 // settle makes the last state durable.
 func (w *WAL) settle() error {
 	if w.owed {
@@ -214,7 +208,7 @@ func (w *WAL) begin(s *segment, crc uint32) (off int64, _ uint32, err error) {
 	}
 	out, length := e.seal(s, 0, lazyRoom)
 	if n, err := s.file.WriteAt(out, 0); err != nil || n < len(out) {
-		return 0, 0, orShort(err)
+		return 0, 0, cmp.Or(err, io.ErrShortWrite)
 	}
 	if err := w.sync(s); err != nil {
 		return 0, 0, err

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -84,7 +85,7 @@ func (s *segment) liftBar(f fsys.FS, dir string) (err error) {
 	header[at] = typeState
 	putPreamble(header, len(header), s.seq, 0)
 	if n, err := s.file.WriteAt(header, 0); err != nil || n < len(header) {
-		return orShort(err)
+		return cmp.Or(err, io.ErrShortWrite)
 	}
 	return s.file.Datasync()
 }

@@ -19,10 +19,7 @@ type Fingerprint struct {
 // zero. It reads about one segment, beside a server that writes, and takes no lock.
 func LastCommitted(f fsys.FS, dir string, upTo uint64) (Fingerprint, error) {
 	all, err := list(f, dir)
-	first := len(all) - 1
-	for first >= 0 && all[first].index > upTo {
-		first--
-	}
+	first := startFor(all, upTo)
 	// A segment that has just begun may have no such entry yet.
 	for from := first; err == nil && from >= max(0, first-1); from-- {
 		p := proof{upTo: upTo}

@@ -136,10 +136,20 @@ type Found struct {
 // Look locks the log in dir and reads what is behind a snapshot that Positions named, or everything for the zero Position. It changes
 // nothing. Errors are ErrNoWAL, ErrLocked, ErrDamaged, or those of the file system.
 func Look(f fsys.FS, dir string, from Position, o Options) (*Found, error) {
-	w, err := find(f, dir, from, o)
+	all, err := list(f, dir)
 	if err != nil {
 		return nil, err
 	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%w in %s", ErrNoWAL, dir)
+	}
+	first := startFor(all, from.Index)
+	if first < 0 {
+		return nil, fmt.Errorf("%w: the log in %s begins at index %d, so it needs a snapshot at that index or later, and there is none. %s",
+			ErrDamaged, dir, all[0].index, whatToDo)
+	}
+	w := newWAL(f, dir, o)
+	w.segments = all[first:]
 	r, clean, err := w.look(from)
 	if err != nil {
 		return nil, errors.Join(err, closeAll(w.segments))
@@ -158,25 +168,6 @@ func (f *Found) Open() (*WAL, error) {
 
 // Close unlocks the log.
 func (f *Found) Close() error { return closeAll(f.wal.segments) }
-
-// find lists the segments that have to be read for what is behind a snapshot.
-func find(f fsys.FS, dir string, from Position, o Options) (*WAL, error) {
-	all, err := list(f, dir)
-	if err != nil {
-		return nil, err
-	}
-	if len(all) == 0 {
-		return nil, fmt.Errorf("%w in %s", ErrNoWAL, dir)
-	}
-	first := startFor(all, from.Index)
-	if first < 0 {
-		return nil, fmt.Errorf("%w: the log in %s begins at index %d, so it needs a snapshot at that index or later, and there is none. %s",
-			ErrDamaged, dir, all[0].index, whatToDo)
-	}
-	w := newWAL(f, dir, o)
-	w.segments = all[first:]
-	return w, nil
-}
 
 // load repairs the end, makes what was read durable, and starts. On error only files need to be closed.
 func (w *WAL) load(clean bool) error {
@@ -211,7 +202,7 @@ func (w *WAL) writeAgain() error {
 			return err
 		}
 		if n, err := s.file.WriteAt(b, w.tail); err != nil || n < len(b) {
-			return orShort(err)
+			return cmp.Or(err, io.ErrShortWrite)
 		}
 	}
 	return s.file.Datasync()

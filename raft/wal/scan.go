@@ -30,8 +30,7 @@ func (b *badRecord) Error() string { return fmt.Sprintf("at byte %d: %s", b.off,
 
 // asBad returns the badRecord that err is; nil if it is another error.
 func asBad(err error) *badRecord {
-	var bad *badRecord
-	errors.As(err, &bad)
+	bad, _ := errors.AsType[*badRecord](err)
 	return bad
 }
 
