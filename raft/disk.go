@@ -45,13 +45,12 @@ type diskWork struct {
 	note     uint64    // the commit index, if the batch has nothing else; otherwise 0
 }
 
-// snapshotRecord asks for a durable record of a snapshot in the log. With release it asks to remove
-// the log below an index instead, and with use to call that.
+// snapshotRecord asks for a durable record of a snapshot in the log. If use is set, the disk calls
+// that function instead.
 type snapshotRecord struct {
-	at      wal.Position
-	release bool
-	use     func(*wal.WAL) error
-	answer  chan error // capacity 1
+	at     wal.Position
+	use    func(*wal.WAL) error
+	answer chan error // capacity 1
 }
 
 func newDisk(n *Node, w *wal.WAL, st wal.HardState) *disk {
@@ -282,9 +281,6 @@ func (d *disk) record(r snapshotRecord) error {
 	}
 	if r.use != nil {
 		return r.use(d.wal)
-	}
-	if r.release {
-		return d.release(r.at.Index)
 	}
 	// etcd 2.3 panics over a commit index in front of a snapshot. What a snapshot
 	// covers is committed, and durable here, though the loop may not have handed

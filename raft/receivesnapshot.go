@@ -245,8 +245,7 @@ func (d *disk) install(in *incoming) error {
 	at := in.position()
 	b := wal.Batch{Snapshot: &at, Sync: true}
 	if d.state != (wal.HardState{}) {
-		state := d.state
-		b.State = &state
+		b.State = new(d.state)
 	}
 	if err := d.appendWithRoom(b); err != nil {
 		return err

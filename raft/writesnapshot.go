@@ -379,7 +379,8 @@ func (s *snapshotter) tidy() {
 	if len(keep) < 2 {
 		return
 	}
-	if err := s.n.cfg.env.askDisk(s.n.disk, snapshotRecord{at: wal.Position{Index: keep[0]}, release: true}); err != nil && !errors.Is(err, ErrStopped) {
+	err := s.n.withLog(func(*wal.WAL) error { return s.n.disk.release(keep[0]) })
+	if err != nil && !errors.Is(err, ErrStopped) {
 		s.n.log.Warn("old log files not removed", zap.Error(err))
 	}
 }
