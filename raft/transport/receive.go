@@ -65,8 +65,7 @@ func readEnvelope(r io.Reader, limit uint64) (*raftpb.Message, error) {
 	if _, err := io.CopyN(&data, r, int64(n)); err != nil {
 		return nil, err
 	}
-	var m raftpb.Message
-	return &m, proto.Unmarshal(data.Bytes(), &m)
+	return decode(data.Bytes())
 }
 
 func envelope(m *raftpb.Message) ([]byte, error) {

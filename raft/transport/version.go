@@ -23,7 +23,7 @@ func init() {
 	version.MinClusterVersion = MinClusterVersion
 }
 
-var ours, oldest = *semver.New(ServerVersion), *semver.New(MinClusterVersion)
+var ours, oldest = semver.New(ServerVersion), semver.New(MinClusterVersion)
 
 // compatible applies etcd's rule to the headers of a request: the peer is not older than our minimum, and its minimum is not
 // newer than we are. Patch levels don't count. rafthttp panics on a version that cannot be read, so it must not see one.
@@ -37,16 +37,11 @@ func compatible(h http.Header) bool {
 }
 
 // headerVersion takes a missing header for etcd 2.0, which sent none.
-func headerVersion(h http.Header, name string) (semver.Version, bool) {
-	text := h.Get(name)
-	text = cmp.Or(text, "2.0.0")
-	v, err := semver.NewVersion(text)
-	if err != nil {
-		return semver.Version{}, false
-	}
-	return *v, true
+func headerVersion(h http.Header, name string) (*semver.Version, bool) {
+	v, err := semver.NewVersion(cmp.Or(h.Get(name), "2.0.0"))
+	return v, err == nil
 }
 
-func compareMinor(a, b semver.Version) int {
+func compareMinor(a, b *semver.Version) int {
 	return semver.Version{Major: a.Major, Minor: a.Minor}.Compare(semver.Version{Major: b.Major, Minor: b.Minor})
 }
