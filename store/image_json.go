@@ -17,15 +17,12 @@ func (w *imageWriter) raw(s string) { w.buf = append(w.buf, s...) }
 func (w *imageWriter) text(s string) {
 	for len(s) > imagePiece {
 		end := jsonstring.Cut(s, imagePiece)
-		w.buf = appendEscaped(w.buf, s[:end])
+		w.buf = jsonstring.AppendLong(w.buf, s[:end])
 		w.flushFull()
 		s = s[end:]
 	}
-	w.buf = appendEscaped(w.buf, s)
+	w.buf = jsonstring.AppendLong(w.buf, s)
 }
-
-// appendEscaped appends the inside of a JSON string, as etcd 2.3 writes it.
-func appendEscaped(to []byte, s string) []byte { return jsonstring.AppendLong(to, s) }
 
 // base64 writes a string of base64, however long s is.
 func (w *imageWriter) base64(s string) {

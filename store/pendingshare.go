@@ -61,8 +61,7 @@ func (d *decoder) pendingShare() *PendingShare {
 
 func (d *decoder) stringList() (list []string) {
 	for d.open('['); d.element(); {
-		d.text()
-		list = append(list, string(d.token))
+		list = append(list, d.string())
 	}
 	return list
 }

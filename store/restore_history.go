@@ -66,8 +66,7 @@ func (d *decoder) event(values *knownValues) *eventhistory.Event {
 			e.Node = d.eventNode(values)
 		case "prevNode":
 			if !d.null() {
-				n := d.eventNode(values)
-				e.PrevNode = &n
+				e.PrevNode = new(d.eventNode(values))
 			}
 		case "refresh":
 			e.Refresh = d.bool()

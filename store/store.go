@@ -119,8 +119,7 @@ func (s *Store) View() *View { return s.view.Load() }
 // The error is an *Error with code 401 if the history does not reach back to waitIndex, or eventhistory.ErrStopped.
 func (s *Store) Watch(targets []eventhistory.Target, stream bool, waitIndex uint64, wake func()) (*eventhistory.Watcher, error) {
 	w, err := s.hub.Watch(targets, stream, waitIndex, wake)
-	var cleared *eventhistory.ClearedError
-	if errors.As(err, &cleared) {
+	if cleared, ok := errors.AsType[*eventhistory.ClearedError](err); ok {
 		return nil, NewError(CodeIndexCleared, cleared.Error(), cleared.Index)
 	}
 	return w, err

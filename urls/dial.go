@@ -1,6 +1,7 @@
 package urls
 
 import (
+	"cmp"
 	"context"
 	"net"
 )
@@ -27,9 +28,7 @@ func dialer(dial Dial, resolve func(context.Context, string) ([]string, error)) 
 			if err == nil {
 				return c, nil
 			}
-			if first == nil {
-				first = err
-			}
+			first = cmp.Or(first, err)
 		}
 		return nil, first
 	}

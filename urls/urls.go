@@ -6,6 +6,7 @@
 package urls
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"net/netip"
@@ -157,8 +158,7 @@ func (p Place) right(scheme, rest string) string {
 		rest = "" // a file
 	}
 	right, err := p.Parse(rest)
-	var known *Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*Error](err); ok {
 		return known.Right
 	}
 	return right
@@ -173,8 +173,5 @@ func (p Place) withPort(u *url.URL) string {
 	if _, err := strconv.Atoi(host); err == nil { // nothing but a port
 		host, port = "", host
 	}
-	if host == "" {
-		host = "127.0.0.1"
-	}
-	return u.Scheme + "://" + net.JoinHostPort(host, port)
+	return u.Scheme + "://" + net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port)
 }
