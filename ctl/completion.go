@@ -130,10 +130,7 @@ func candidates(ctx context.Context, s *session.Session, words []string) (found 
 	case cmd == nil:
 		found = commandWords(s.Console, global.Args())
 	case cmd.takesKey():
-		f := flags.New("")
-		cmd.define(f)
-		f.Inherit(global)
-		_, _ = f.ParseWords(global.Args(), 0) // --endpoints may follow the command
+		_, _ = flagsOf(cmd, global).ParseWords(global.Args(), 0) // --endpoints may follow the command
 		ctx, cancel := context.WithTimeout(ctx, completePatience)
 		defer cancel()
 		found = slices.DeleteFunc(keysBelow(ctx, s, last), misleads)
@@ -157,23 +154,14 @@ func misleads(key string) bool {
 
 // takesKey reports whether the first word behind the command is a key.
 func (c *command) takesKey() bool {
-	for _, word := range []string{"KEY", "[KEY", "DIR", "[DIR", "FROM"} {
-		if strings.HasPrefix(c.words, word) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{"KEY", "[KEY", "DIR", "[DIR", "FROM"}, func(word string) bool {
+		return strings.HasPrefix(c.words, word)
+	})
 }
 
 func flagNames(con *console.Console, cmd *command) []string {
-	f := flags.New("")
-	if cmd != nil {
-		cmd.define(f)
-	}
-	global := session.GlobalFlags()
-	f.Inherit(global)
 	var names []string
-	f.VisitAll(func(fl *flag.Flag) {
+	flagsOf(cmd, session.GlobalFlags()).VisitAll(func(fl *flag.Flag) {
 		if offers(con, cmd, fl) {
 			names = append(names, "--"+fl.Name)
 		}

@@ -46,6 +46,16 @@ func explain(con *console.Console, c *command, f *flags.Set) {
 	fmt.Fprintf(con.Out, "\nFlags of every command:\n%s", common)
 }
 
+// flagsOf returns the flags of a command, which may be nil, together with the global flags.
+func flagsOf(cmd *command, global *flags.Set) *flags.Set {
+	f := flags.New("")
+	if cmd != nil {
+		cmd.define(f)
+	}
+	f.Inherit(global)
+	return f
+}
+
 // offers reports whether help and completion show a flag for a command, which may be nil. Other names
 // of a flag have no text of their own.
 func offers(con *console.Console, c *command, fl *flag.Flag) bool {
@@ -149,12 +159,7 @@ var counterparts = map[string]struct{ flag, advice string }{
 // hintAtFlag says what to use in place of an unknown flag. cmd is nil for a flag before the command.
 // A line for etcdctl with such a flag was written for v3's keys, so it has to go to the v3 client.
 func hintAtFlag(con *console.Console, cmd *command, unknown string) {
-	global := session.GlobalFlags()
-	f := flags.New("")
-	if cmd != nil {
-		cmd.define(f)
-	}
-	f.Inherit(global)
+	f := flagsOf(cmd, session.GlobalFlags())
 	counterpart := counterparts[unknown]
 	if con.Etcdctl || f.Lookup(counterpart.flag) == nil {
 		referToV3(con, "--"+unknown)

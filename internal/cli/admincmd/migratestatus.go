@@ -14,7 +14,6 @@ import (
 	"pando/client"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
-	"pando/internal/cli/flags"
 	"pando/internal/cli/migrate"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3conn"
@@ -34,41 +33,37 @@ func isSilent(m client.MigrationMember) bool { return m.Program == "" }
 func runsEtcd(m client.MigrationMember) bool { return m.Program == "etcd" }
 
 // MigrateStatus prints how far a live move from etcd has come, and compares the members' v2 keys.
-func MigrateStatus(*flags.Set) session.Action {
-	return func(ctx context.Context, s *session.Session, words []string) error {
-		c, state, err := findPando(ctx, s, words)
-		if err != nil {
-			return err
-		}
-		m := examineMove(ctx, s, c, state)
-		if ctx.Err() != nil && !errors.Is(context.Cause(ctx), session.ErrTotalTimeout) {
-			return ctx.Err() // the user has interrupted the command
-		}
-		err = s.Format.Print(s.Out, m, func() error { return printMove(s.Console, m) })
-		if err == nil && m.differs() {
-			return &exit.Error{Status: exit.StatusUnhealthy}
-		}
+func MigrateStatus(ctx context.Context, s *session.Session, words []string) error {
+	c, state, err := findPando(ctx, s, words)
+	if err != nil {
 		return err
 	}
+	m := examineMove(ctx, s, c, state)
+	if ctx.Err() != nil && !errors.Is(context.Cause(ctx), session.ErrTotalTimeout) {
+		return ctx.Err() // the user has interrupted the command
+	}
+	err = s.Format.Print(s.Out, m, func() error { return printMove(s.Console, m) })
+	if err == nil && m.differs() {
+		return &exit.Error{Status: exit.StatusUnhealthy}
+	}
+	return err
 }
 
 // MigrateFinish ends a live move, after which no etcd can be a member.
-func MigrateFinish(*flags.Set) session.Action {
-	return func(ctx context.Context, s *session.Session, words []string) error {
-		c, before, err := findPando(ctx, s, words)
-		if err != nil {
-			return err
-		}
-		state, err := askPando(ctx, c, (*client.Client).FinishMigration)
-		if err != nil {
-			return err
-		}
-		m := move{Migration: state, Verdict: migrate.NewVerdict(), justFinished: before.BesideEtcd}
-		for _, member := range state.Members {
-			m.judgeMember(member, migrate.Condition{})
-		}
-		return s.Format.Print(s.Out, m, func() error { return printMove(s.Console, m) })
+func MigrateFinish(ctx context.Context, s *session.Session, words []string) error {
+	c, before, err := findPando(ctx, s, words)
+	if err != nil {
+		return err
 	}
+	state, err := askPando(ctx, c, (*client.Client).FinishMigration)
+	if err != nil {
+		return err
+	}
+	m := move{Migration: state, Verdict: migrate.NewVerdict(), justFinished: before.BesideEtcd}
+	for _, member := range state.Members {
+		m.judgeMember(member, migrate.Condition{})
+	}
+	return s.Format.Print(s.Out, m, func() error { return printMove(s.Console, m) })
 }
 
 // findPando returns a client whose first endpoint runs Pando, and that member's view of the move.

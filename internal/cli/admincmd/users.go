@@ -19,9 +19,11 @@ import (
 // accountAction carries a command out for one user or role.
 type accountAction func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error
 
-func onUser(do accountAction) session.Action { return named("username", do) }
+// OnUser returns the action of a command whose one argument is a user's name.
+func OnUser(do accountAction) session.Action { return named("username", do) }
 
-func onRole(do accountAction) session.Action { return named("role name", do) }
+// OnRole returns the action of a command whose one argument is a role's name.
+func OnRole(do accountAction) session.Action { return named("role name", do) }
 
 func named(kind string, do accountAction) session.Action {
 	return func(ctx context.Context, s *session.Session, words []string) error {
@@ -32,6 +34,17 @@ func named(kind string, do accountAction) session.Action {
 			return do(ctx, s, space.Accounts(), words[0])
 		})
 	}
+}
+
+// withAccounts calls do with the users and roles, for a command that takes no arguments.
+func withAccounts(ctx context.Context, s *session.Session, words []string, at session.Target,
+	do func(keyspace.Accounts) error) error {
+	if err := noWords(words); err != nil {
+		return err
+	}
+	return s.WithSpace(ctx, at, func(space keyspace.Space) error {
+		return do(space.Accounts())
+	})
 }
 
 // acknowledge prints a line if a change has succeeded, and returns its error otherwise.
@@ -45,11 +58,8 @@ func acknowledge(con *console.Console, err error, line string) error {
 // list prints names, a line each.
 func list(names func(keyspace.Accounts, context.Context) ([]string, error)) session.Action {
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		if err := noWords(words); err != nil {
-			return err
-		}
-		return s.WithSpace(ctx, session.Target{}, func(space keyspace.Space) error {
-			all, err := names(space.Accounts(), ctx)
+		return withAccounts(ctx, s, words, session.Target{}, func(c keyspace.Accounts) error {
+			all, err := names(c, ctx)
 			if err != nil {
 				return err
 			}
@@ -69,9 +79,7 @@ func UserList(*flags.Set) session.Action { return list(keyspace.Accounts.Users) 
 func RoleList(*flags.Set) session.Action { return list(keyspace.Accounts.Roles) }
 
 // UserGet prints a user's roles.
-func UserGet(*flags.Set) session.Action { return onUser(showUser) }
-
-func showUser(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func UserGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 	u, err := c.User(ctx, name)
 	if err != nil {
 		return err
@@ -84,9 +92,7 @@ func showUser(ctx context.Context, s *session.Session, c keyspace.Accounts, name
 }
 
 // UserAdd creates a user, and asks for the password unless it follows the name.
-func UserAdd(*flags.Set) session.Action { return onUser(addUser) }
-
-func addUser(ctx context.Context, s *session.Session, c keyspace.Accounts, given string) error {
+func UserAdd(ctx context.Context, s *session.Session, c keyspace.Accounts, given string) error {
 	name, password, complete := strings.Cut(given, ":")
 	if _, err := c.User(ctx, name); err == nil {
 		return exit.Usage("User " + name + " already exists")
@@ -101,16 +107,12 @@ func addUser(ctx context.Context, s *session.Session, c keyspace.Accounts, given
 }
 
 // UserRemove removes a user.
-func UserRemove(*flags.Set) session.Action { return onUser(removeUser) }
-
-func removeUser(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func UserRemove(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 	return acknowledge(s.Console, c.RemoveUser(ctx, name), "User "+name+" removed")
 }
 
 // UserPasswd asks for a user's new password, and sets it.
-func UserPasswd(*flags.Set) session.Action { return onUser(changePassword) }
-
-func changePassword(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func UserPasswd(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 	if _, err := c.User(ctx, name); err != nil {
 		return err
 	}
@@ -134,7 +136,7 @@ func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, s
 		if len(names) == 0 {
 			return exit.Usage("No roles specified; please use `-roles`")
 		}
-		return named("username", func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+		return OnUser(func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 			if _, err := c.User(ctx, name); err != nil {
 				return err
 			}
@@ -144,9 +146,7 @@ func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, s
 }
 
 // RoleGet prints the keys that a role may read and write.
-func RoleGet(*flags.Set) session.Action { return onRole(showRole) }
-
-func showRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func RoleGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 	r, err := c.Role(ctx, name)
 	if err != nil {
 		return err
@@ -165,9 +165,7 @@ func showRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name
 }
 
 // RoleAdd creates a role without any rights.
-func RoleAdd(*flags.Set) session.Action { return onRole(addRole) }
-
-func addRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func RoleAdd(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 	if _, err := c.Role(ctx, name); err == nil {
 		return exit.Usage("Role " + name + " already exists")
 	}
@@ -175,9 +173,7 @@ func addRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name 
 }
 
 // RoleRemove removes a role.
-func RoleRemove(*flags.Set) session.Action { return onRole(removeRole) }
-
-func removeRole(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func RoleRemove(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 	return acknowledge(s.Console, c.RemoveRole(ctx, name), "Role "+name+" removed")
 }
 
@@ -199,7 +195,7 @@ func changeRights(f *flags.Set,
 		if err != nil {
 			return exit.Usage(err.Error())
 		}
-		return named("role name", func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+		return OnRole(func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
 			if _, err := c.Role(ctx, name); err != nil {
 				return err
 			}
@@ -230,8 +226,9 @@ func rightsOf(v3 bool, pattern string, read, write, both bool) (client.Grants, e
 
 // AuthEnable turns authentication on in one API.
 func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
-	enable := func(c keyspace.Accounts, ctx context.Context) error { return enableAuth(ctx, s.Console, c) }
-	return switchAuth(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, enable, "Authentication Enabled")
+	return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c keyspace.Accounts) error {
+		return acknowledge(s.Console, enableAuth(ctx, s.Console, c), "Authentication Enabled")
+	})
 }
 
 // enableAuth switches v2's passwords on, and says what clients without one may still do. The role
@@ -254,27 +251,15 @@ func enableAuth(ctx context.Context, con *console.Console, c keyspace.Accounts) 
 
 // AuthDisable turns authentication off in one API.
 func AuthDisable(ctx context.Context, s *session.Session, words []string) error {
-	return switchAuth(ctx, s, words, session.Target{Key: keyspace.Root}, keyspace.Accounts.DisableAuth,
-		"Authentication Disabled")
-}
-
-func switchAuth(ctx context.Context, s *session.Session, words []string, at session.Target,
-	change func(keyspace.Accounts, context.Context) error, done string) error {
-	if err := noWords(words); err != nil {
-		return err
-	}
-	return s.WithSpace(ctx, at, func(space keyspace.Space) error {
-		return acknowledge(s.Console, change(space.Accounts(), ctx), done)
+	return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root}, func(c keyspace.Accounts) error {
+		return acknowledge(s.Console, c.DisableAuth(ctx), "Authentication Disabled")
 	})
 }
 
 // AuthStatus prints whether authentication is on in one API.
 func AuthStatus(ctx context.Context, s *session.Session, words []string) error {
-	if err := noWords(words); err != nil {
-		return err
-	}
-	return s.WithSpace(ctx, session.Target{Auth: true}, func(space keyspace.Space) error {
-		enabled, err := space.Accounts().AuthEnabled(ctx)
+	return withAccounts(ctx, s, words, session.Target{Auth: true}, func(c keyspace.Accounts) error {
+		enabled, err := c.AuthEnabled(ctx)
 		if err != nil {
 			return err
 		}

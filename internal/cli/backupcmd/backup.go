@@ -189,7 +189,6 @@ func directoryFlags(f *flags.Set) *backups.Directory {
 // oldBackup is `backup` as etcd's client has it: a copy of a data directory.
 type oldBackup struct {
 	from, to backups.Directory
-	withV3   bool
 }
 
 func (o *oldBackup) define(f *flags.Set) {
@@ -197,7 +196,7 @@ func (o *oldBackup) define(f *flags.Set) {
 	f.StringVar(&o.from.WALDir, "wal-dir", "", "`Directory` of its log, if that is elsewhere.")
 	f.StringVar(&o.to.DataDir, "backup-dir", "", "`Directory` that the copy is made in; start a server there with --force-new-cluster.")
 	f.StringVar(&o.to.WALDir, "backup-wal-dir", "", "Not supported: the log of the copy is inside it.")
-	f.BoolVar(&o.withV3, "with-v3", false, "Ignored: the copy always has the keys of both APIs.")
+	f.Bool("with-v3", false, "Ignored: the copy always has the keys of both APIs.")
 }
 
 func (o *oldBackup) asked() bool { return o.from.DataDir+o.to.DataDir != "" }

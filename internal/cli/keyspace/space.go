@@ -35,8 +35,6 @@ type Space interface {
 
 	// Accounts are the users and roles of this API.
 	Accounts() Accounts
-	// Close ends the connections.
-	Close() error
 }
 
 // Nodes is a stream that ends at its first error. It can be read more than once.

@@ -31,9 +31,6 @@ func (*V2) Flat() bool { return false }
 // Accounts implements Space.
 func (v *V2) Accounts() Accounts { return v.Client }
 
-// Close implements Space.
-func (*V2) Close() error { return nil }
-
 // Get implements Space.
 func (v *V2) Get(ctx context.Context, key string, o client.GetOptions) (*client.Response, error) {
 	if v.At == (client.At{}) {

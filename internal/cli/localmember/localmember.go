@@ -140,12 +140,7 @@ func runsHere(ctx context.Context, m *enroll.Local) (same bool) {
 
 func isElsewhere(ip string) bool {
 	machine, _ := netaddr.Read()
-	for _, a := range machine {
-		if a.Host() == ip {
-			return false
-		}
-	}
-	return !net.ParseIP(ip).IsLoopback()
+	return !machine.Has(ip) && !net.ParseIP(ip).IsLoopback()
 }
 
 // probe reports whether something listens at an address, and whether it is the member.

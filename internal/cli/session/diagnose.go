@@ -10,11 +10,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"pando/client"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/v3conn"
+	"pando/internal/peers/peer"
 )
 
 // Describe is exit.Detail, but uses plain words under the name pando.
@@ -121,18 +121,12 @@ func (s *Session) ExplainQuorum(ctx context.Context) string {
 	if err != nil {
 		return ""
 	}
-	members := r.Members
-	answers := make([]bool, len(members))
-	var asking sync.WaitGroup
-	for i, m := range members {
-		asking.Go(func() {
-			_, err := r.ask.Find(ctx, m.ClientURLs, r.origin.Peer(m.ID))
-			answers[i] = err == nil
-		})
-	}
-	asking.Wait()
+	answers := peer.Each(r.Members, func(m client.Member) bool {
+		_, err := r.ask.Find(ctx, m.ClientURLs, r.origin.Peer(m.ID))
+		return err == nil
+	})
 	if slices.Contains(answers, true) { // else it is more likely that the advertised URLs cannot be reached from here
-		return whoIsMissing(members, answers)
+		return whoIsMissing(r.Members, answers)
 	}
 	return ""
 }

@@ -27,13 +27,23 @@ type Target struct {
 	typed string // the key as it was typed, which is its name in v3
 }
 
-// WithSpace calls do with the keys of the cluster, in the API that --v3 chooses.
+// WithSpace calls do with the keys of the cluster, in the API that --v3 chooses. With --at, do reads
+// the keys as they were at that moment.
 func (s *Session) WithSpace(ctx context.Context, at Target, do func(keyspace.Space) error) error {
 	c, err := s.NewClient()
 	if err != nil {
 		return err
 	}
-	return s.WithSpaceOf(ctx, c, true, at, s.atMoment(ctx, c, do))
+	return s.WithSpaceOf(ctx, c, true, at, func(space keyspace.Space) error {
+		if s.At == nil {
+			return do(space)
+		}
+		then, err := s.At.Of(ctx, space, c)
+		if err != nil {
+			return err
+		}
+		return do(then)
+	})
 }
 
 // WithSpaceOf is WithSpace for any cluster, but does not apply --at. With sync it asks for the members,
@@ -161,21 +171,6 @@ func (s *Session) ReadDir(ctx context.Context, space keyspace.Space, dir string,
 	l, err := space.Read(ctx, dir, o)
 	s.foundNothing = err == nil && l.Count == 0
 	return l, err
-}
-
-// atMoment has do read at the moment that --at names, if there is one.
-func (s *Session) atMoment(ctx context.Context, c *client.Client,
-	do func(keyspace.Space) error) func(keyspace.Space) error {
-	if s.At == nil {
-		return do
-	}
-	return func(space keyspace.Space) error {
-		then, err := s.At.Of(ctx, space, c)
-		if err != nil {
-			return err
-		}
-		return do(then)
-	}
 }
 
 // OnKey is an action about one key or, if recursive is set by then, about everything below it.

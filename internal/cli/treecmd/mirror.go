@@ -233,8 +233,11 @@ func (m *mirroring) insist(ctx context.Context, do func() error) error {
 		if !firstFailure.IsZero() && time.Since(firstFailure) > mirrorPatience {
 			return err
 		}
-		if again := pauseAfter(ctx, err); again != nil {
-			return again
+		if client.IsRefusal(err) && !client.IsCode(err, client.CodeCleared) { // a retry is of no use
+			return err
+		}
+		if !wait.Sleep(ctx, 200*time.Millisecond) {
+			return context.Cause(ctx)
 		}
 		if firstFailure.IsZero() {
 			fmt.Fprintln(m.s.Err, "trying again:", err)
@@ -250,13 +253,4 @@ func (m *mirroring) tell(index uint64) {
 	}
 	m.told = time.Now()
 	fmt.Fprintf(m.s.Err, "%d changes repeated, at index %d of the source\n", m.changes, index)
-}
-
-// pauseAfter waits a moment after a failure that may pass. An error means that trying again is of no use.
-func pauseAfter(ctx context.Context, err error) error {
-	if client.IsRefusal(err) && !client.IsCode(err, client.CodeCleared) {
-		return err
-	}
-	wait.Sleep(ctx, 200*time.Millisecond)
-	return context.Cause(ctx)
 }
