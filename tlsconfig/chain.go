@@ -2,7 +2,6 @@ package tlsconfig
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/rsa"
 	"crypto/x509"
 	"fmt"
@@ -46,7 +45,10 @@ func (t trust) explain(sent []*x509.Certificate) advice {
 		}
 		parent, a := t.above(at, sent, what)
 		if parent == nil {
-			return cmp.Or(a, t.unknown(at, what))
+			if a.text != "" {
+				return a
+			}
+			return t.unknown(at, what)
 		}
 		at, what = parent, "the certificate of the CA "+name(parent)+" above it"
 	}

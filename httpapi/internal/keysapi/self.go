@@ -350,8 +350,9 @@ func (s *self) event(e *eventhistory.Event) *eventhistory.Event {
 	seen := &eventhistory.Event{Action: e.Action, Node: e.Node}
 	seen.Node.Key = s.shown(e.Node.Key)
 	if e.PrevNode != nil {
-		seen.PrevNode = new(*e.PrevNode)
-		seen.PrevNode.Key = seen.Node.Key
+		before := *e.PrevNode
+		before.Key = seen.Node.Key
+		seen.PrevNode = &before
 	}
 	return seen
 }

@@ -225,18 +225,22 @@ func (e *Etcd3) refusal(m store.Member, p Program) error {
 	return nil
 }
 
-// RightsDiffer returns ErrRights if v3 authentication is not safe with the present members.
-func (e *Etcd3) RightsDiffer() error {
+// lax returns the members that run, or may run, an etcd that fails ChecksRights.
+func (e *Etcd3) lax() (names []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	var names []string // the members that run, or may run, an etcd that fails ChecksRights
 	for _, m := range e.o.Cluster.Store.View().Members() {
 		p, answered := e.programs[m.ID]
 		if answered && p.IsEtcd3() && !ChecksRights(p.Server) || !answered && compat.IsEtcd(m) {
 			names = append(names, describe(m))
 		}
 	}
-	if e.Version() != "" && len(names) > 0 {
+	return names
+}
+
+// RightsDiffer returns ErrRights if v3 authentication is not safe with the present members.
+func (e *Etcd3) RightsDiffer() error {
+	if names := e.lax(); e.Version() != "" && len(names) > 0 {
 		return fmt.Errorf("%w (members %v)", ErrRights, names)
 	}
 	return nil
