@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"pando/internal/wait"
 )
 
 const (
@@ -76,9 +78,7 @@ func (l *queues) enter(ctx context.Context, from string) (leave func(), err erro
 	timed, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	queue := l.queue[l.of(from)]
-	select {
-	case queue <- struct{}{}:
-	case <-timed.Done():
+	if !wait.Send(timed, queue, struct{}{}) {
 		return nil, cmp.Or(ctx.Err(), ErrBusy)
 	}
 	select {

@@ -118,9 +118,7 @@ func (c *crowd) watch(w *watcher, waits chan<- error) {
 	}
 	for c.ctx.Err() == nil {
 		if err == nil {
-			select {
-			case c.parked <- w:
-			case <-c.ctx.Done():
+			if !wait.Send(c.ctx, c.parked, w) {
 				return
 			}
 			c.event(w, c.await(w))

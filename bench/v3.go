@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"pando/internal/wait"
 )
 
 const (
@@ -183,9 +185,7 @@ func (c *crowd) watchV3(w *watcher, waits chan<- error) {
 	<-c.turn
 	waits <- err
 	for revision := int64(0); err == nil; {
-		select {
-		case c.parked <- w:
-		case <-c.ctx.Done():
+		if !wait.Send(c.ctx, c.parked, w) {
 			return
 		}
 		var r *pb.WatchResponse

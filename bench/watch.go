@@ -28,10 +28,7 @@ func watchEach(c *client, _ int64) error {
 		return errRecorded
 	}
 	crowd.pending.Add(-1)
-	select {
-	case crowd.parked <- w:
-	case <-c.hard.Done():
-	}
+	wait.Send(c.hard, crowd.parked, w)
 	return err
 }
 
@@ -109,10 +106,7 @@ func (c *crowd) collect(by *client, began time.Time) {
 		break
 	}
 	for range c.run.Watchers {
-		select {
-		case c.again <- struct{}{}:
-		default: // those that got no event have not taken theirs
-		}
+		wait.Signal(c.again) // those that got no event have not taken theirs
 	}
 	if len(all) > 0 {
 		slices.Sort(all)

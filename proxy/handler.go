@@ -11,6 +11,7 @@ import (
 
 	"pando/internal/endpoint/v3path"
 	"pando/internal/guard/framing"
+	"pando/internal/wait"
 )
 
 // ServeHTTP answers what is about the proxy itself and passes on everything else.
@@ -52,9 +53,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer context.AfterFunc(p.watches, cancel)()
 		r = r.WithContext(ctx)
 	}
-	select {
-	case <-p.looked:
-	case <-r.Context().Done():
+	if !wait.For(r.Context(), p.looked) {
 		panic(http.ErrAbortHandler)
 	}
 	w = newPacedWriter(w, p.pace)

@@ -55,10 +55,7 @@ func (p *Proxy) failed(e *endpoint, err error) {
 
 // lookSoon has the members asked for their list.
 func (p *Proxy) lookSoon() {
-	select {
-	case p.hurry <- struct{}{}:
-	default:
-	}
+	wait.Signal(p.hurry)
 }
 
 // refresh takes over what most members say. Without an answer everything stays as it is.

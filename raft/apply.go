@@ -296,7 +296,7 @@ func (a *applier) replays(ms []*raftpb.Message) bool {
 }
 
 // nudge has the applier check whether a snapshot is due. Any goroutine may call it.
-func (a *applier) nudge() { wake(a.image) }
+func (a *applier) nudge() { wait.Signal(a.image) }
 
 func (a *applier) nudged() {
 	if a.n.failure.Load() == nil && a.at.Index > 0 {

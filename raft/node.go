@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/wait"
 	"pando/raft/wal"
 )
 
@@ -238,7 +239,7 @@ func (n *Node) NextID() uint64 { return n.ids.Next() }
 func (n *Node) aside(work, then func()) { n.cfg.env.aside(n, work, then) }
 
 // nudge has the loop run soon, on its own goroutine.
-func (n *Node) nudge() { wake(n.wake) }
+func (n *Node) nudge() { wait.Signal(n.wake) }
 
 // Engine returns the library's view of the cluster. Only a leader knows the progress of others. It
 // waits for the loop until ctx ends or the node stops.
@@ -264,13 +265,5 @@ func tellLoop[T any](ctx context.Context, n *Node, to chan<- T, event T) error {
 		return ctx.Err()
 	case <-n.stop:
 		return ErrStopped
-	}
-}
-
-// wake leaves a signal in a channel of capacity 1, unless there is one already.
-func wake(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

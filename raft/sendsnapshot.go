@@ -329,9 +329,7 @@ func (s *sender) sendWhole(ctx context.Context, m *raftpb.Message, f *snapshot.F
 	if f.Paired {
 		return errors.New("the member is not known to run pando, and no other can take a database with the snapshot")
 	}
-	select {
-	case s.n.oneMessage <- struct{}{}:
-	case <-ctx.Done():
+	if !wait.Send(ctx, s.n.oneMessage, struct{}{}) {
 		return ctx.Err()
 	}
 	defer func() { <-s.n.oneMessage }()

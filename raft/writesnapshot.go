@@ -310,7 +310,7 @@ func (s *snapshotter) senderEnded() {
 	}
 }
 
-func (s *snapshotter) tidySoon() { wake(s.tidyNow) }
+func (s *snapshotter) tidySoon() { wait.Signal(s.tidyNow) }
 
 // keepAlso makes f the newest snapshot, unless there is a newer one.
 func (s *snapshotter) keepAlso(f snapshot.File) {

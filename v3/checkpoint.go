@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/compat"
+	"pando/internal/wait"
 )
 
 // A checkpoint is a log entry that says how much time a lease has left. The next leader goes on from
@@ -59,10 +60,7 @@ func (c *checkpoints) renew(lessor lease.Lessor, id lease.LeaseID) (ttl int64, e
 		return lessor.Renew(id)
 	}
 	c.toClear[id] = true
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(c.wake)
 	return 0, lease.ErrNotPrimary
 }
 

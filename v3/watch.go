@@ -15,6 +15,7 @@ import (
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/traffic"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 )
 
 // noWatcher is the ID in answers that are about none, or about all.
@@ -98,9 +99,7 @@ func (w *watches) receive() error {
 		if err != nil {
 			return err
 		}
-		select {
-		case w.requests <- r:
-		case <-w.stream.Context().Done():
+		if !wait.Send(w.stream.Context(), w.requests, r) {
 			return nil
 		}
 	}

@@ -21,6 +21,7 @@ import (
 
 	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/wait"
 )
 
 // closePatience is how long a client has to read the end of its call, and to answer the close.
@@ -169,9 +170,7 @@ func (s *socket) read() {
 			m.release()
 			continue
 		}
-		select {
-		case s.requests <- m:
-		case <-s.ctx.Done():
+		if !wait.Send(s.ctx, s.requests, m) {
 			return
 		}
 	}

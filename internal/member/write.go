@@ -144,12 +144,10 @@ func (m *Member) propose(ctx context.Context, asOf, id uint64, data []byte) (any
 func (m *Member) awaitRuleTurn(ctx context.Context, deadline time.Time) error {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	select {
-	case m.ruleTurn <- struct{}{}:
-		return nil
-	case <-ctx.Done():
+	if !wait.Send(ctx, m.ruleTurn, struct{}{}) {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // confirm returns the result of an applied command. A provisional one waits until a snapshot covers it.

@@ -34,12 +34,10 @@ func NewDefragmenter(life context.Context, d *Database) *Defragmenter {
 // etcdctl gives up after five seconds.
 func (f *Defragmenter) Defragment(ctx context.Context) error {
 	d := f.db
-	select {
-	case f.turn <- struct{}{}:
-		defer func() { <-f.turn }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, f.turn, struct{}{}) {
 		return ctx.Err()
 	}
+	defer func() { <-f.turn }()
 	if err := cmp.Or(d.Damage(), d.awaitNoImage(ctx)); err != nil {
 		return err
 	}

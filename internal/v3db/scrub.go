@@ -51,7 +51,7 @@ func (k *knownDamage) noteOpened(file *dbfile.File, damage error) {
 	}
 	before := k.Damage()
 	if k.last.Store(&finding{file, damage}); before != nil || damage != nil {
-		k.signal()
+		wait.Signal(k.changed)
 	}
 }
 
@@ -59,16 +59,9 @@ func (k *knownDamage) noteOpened(file *dbfile.File, damage error) {
 func (k *knownDamage) noteVerified(file *dbfile.File, err error) error {
 	f := k.last.Load()
 	if errors.Is(err, datadir.ErrDatabase) && f.file == file && f.err == nil && k.last.CompareAndSwap(f, &finding{file, err}) {
-		k.signal()
+		wait.Signal(k.changed)
 	}
 	return err
-}
-
-func (k *knownDamage) signal() {
-	select {
-	case k.changed <- struct{}{}:
-	default:
-	}
 }
 
 var errOutgrown = errors.New("the v3 database grows too fast while it is read")

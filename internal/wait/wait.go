@@ -1,4 +1,4 @@
-// Package wait has the waits that end early with a context.
+// Package wait has the waits that end early with a context, and the signal that wakes a waiter.
 package wait
 
 import (
@@ -30,6 +30,25 @@ func For[T any](ctx context.Context, c <-chan T) bool {
 		return true
 	case <-ctx.Done():
 		return false
+	}
+}
+
+// Send waits until c takes v. It returns false if ctx ends first.
+func Send[T any](ctx context.Context, c chan<- T, v T) bool {
+	select {
+	case c <- v:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Signal wakes the goroutine that waits for the buffered channel c. Signal never blocks: if the
+// buffer is full, that goroutine will wake anyway.
+func Signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 

@@ -25,6 +25,34 @@ func TestSleepEndsWithContext(t *testing.T) {
 	})
 }
 
+func TestSendEndsWithContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		c := make(chan int, 1)
+		if !Send(ctx, c, 1) {
+			t.Error("a channel with room took no value")
+		}
+		if Send(ctx, c, 2) {
+			t.Error("a full channel took a value")
+		}
+		if ctx.Err() == nil {
+			t.Error("Send gave up before its context ended")
+		}
+	})
+}
+
+func TestSignalNeverBlocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := make(chan struct{}, 1)
+		Signal(c)
+		Signal(c)
+		if len(c) != 1 {
+			t.Error("no signal is pending")
+		}
+	})
+}
+
 func TestSlowLoopMissesTicks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 55*time.Second)

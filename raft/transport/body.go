@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"pando/internal/wait"
 )
 
 const (
@@ -19,12 +21,7 @@ const (
 type slots chan struct{}
 
 func (s slots) acquire(ctx context.Context) bool {
-	select {
-	case s <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return wait.Send(ctx, s, struct{}{})
 }
 
 func (s slots) release() { <-s }

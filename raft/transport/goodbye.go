@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"pando/internal/wait"
 )
 
 // A member that stops ends its presence connections with a goodbye, so that its peers can tell a
@@ -47,10 +49,7 @@ func (s *stream) sayGoodbye(failure string) {
 	s.pending, s.leaving = binary.LittleEndian.AppendUint32(s.pending, goodbye), true
 	s.pending = append(s.pending, failure[:min(len(failure), maxFailure)]...)
 	_ = s.conn.SetReadDeadline(time.Now().Add(goodbyeTimeout)) // it fails only if serve ends anyway
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(s.wake)
 }
 
 // OwesGoodbye reports whether a peer has promised to announce its stop, and has not stopped or crashed

@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+
+	"pando/internal/wait"
 )
 
 // Kind is what a peer is, as far as the caller knows.
@@ -195,10 +197,7 @@ func (t *Transport) isProven(id uint64) bool {
 	if p == nil || p.mayGet() {
 		return p != nil
 	}
-	select {
-	case p.knock <- struct{}{}:
-	default:
-	}
+	wait.Signal(p.knock)
 	return false
 }
 

@@ -118,10 +118,7 @@ func (s *stream) send(m *raftpb.Message) bool {
 	if len(s.pending) == 0 {
 		return true
 	}
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(s.wake)
 	return true
 }
 

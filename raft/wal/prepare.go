@@ -13,6 +13,7 @@ import (
 	"pando/fsys"
 	"pando/internal/datadir"
 	"pando/internal/host/room"
+	"pando/internal/wait"
 )
 
 const (
@@ -117,10 +118,7 @@ func (p *preparer) giveUp(next fsys.File) {
 // fail says why there is no next segment.
 func (p *preparer) fail(err error) {
 	p.err.Store(&err)
-	select {
-	case p.failed <- struct{}{}:
-	default:
-	}
+	wait.Signal(p.failed)
 }
 
 // rest waits until it is time for the next attempt; false when it is time to end.
@@ -197,10 +195,8 @@ func (p *preparer) fill(f fsys.File) error {
 // block and no new length. It gives up with errQuit when quit, which may be nil, is closed.
 func fillZeros(f fsys.File, from, to int64, quit <-chan struct{}) error {
 	for from < to {
-		select {
-		case <-quit:
+		if wait.Closed(quit) {
 			return errQuit
-		default:
 		}
 		n, err := f.WriteAt(zeros[:min(zeroPiece, to-from)], from)
 		if err == nil && n == 0 {

@@ -47,10 +47,7 @@ func willWait(w http.ResponseWriter) {
 func newWaker() (wake func(), woken <-chan struct{}) {
 	pending := make(chan struct{}, 1)
 	return func() {
-		select {
-		case pending <- struct{}{}:
-		default:
-		}
+		wait.Signal(pending)
 	}, pending
 }
 

@@ -258,10 +258,7 @@ func (l *leader) listChains(ctx context.Context, from string) ([]*chain, error) 
 }
 
 func (l *leader) askForChain() {
-	select {
-	case l.chainDue <- struct{}{}:
-	default:
-	}
+	wait.Signal(l.chainDue)
 }
 
 // abandon gives up both chains: current must not get ahead of next. The caller holds l.mu.

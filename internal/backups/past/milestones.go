@@ -77,7 +77,7 @@ func (p *Past) Published() {
 		return
 	}
 	p.pending = append(p.pending, m)
-	signal(p.marked)
+	wait.Signal(p.marked)
 }
 
 // writeMilestones is called with p.writing held.

@@ -17,6 +17,7 @@ import (
 	"pando/internal/datadir"
 	"pando/internal/peers/peer"
 	"pando/internal/v3db"
+	"pando/internal/wait"
 	"pando/store"
 )
 
@@ -135,15 +136,8 @@ func (p *Past) Retire(name string) error {
 	if moved := p.o.Bytes > 0 && (moveTo(p.dir) || filepath.Ext(name) == ".wal" && moveTo(p.logDir)); !moved {
 		return p.o.FS.Remove(name)
 	}
-	signal(p.added)
+	wait.Signal(p.added)
 	return nil
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // RecordsCopied implements v3db.Options.RecordsCopied.

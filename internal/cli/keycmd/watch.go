@@ -17,6 +17,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
+	"pando/internal/wait"
 )
 
 // watchFlags are those of both commands that wait.
@@ -115,9 +116,7 @@ func ExecWatch(f *flags.Set) session.Action {
 					fmt.Fprintf(s.Err, "Ignored dir %s change\n", r.Node.Key)
 					return nil
 				}
-				select {
-				case slots <- struct{}{}:
-				case <-ctx.Done():
+				if !wait.Send(ctx, slots, struct{}{}) {
 					return context.Cause(ctx)
 				}
 				running.Go(func() {

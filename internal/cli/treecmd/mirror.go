@@ -102,12 +102,10 @@ func (m *mirroring) follow(ctx context.Context, copied *client.Response) error {
 			Recursive: true, Known: copied, GiveUp: mirrorPatience,
 			Trouble: func(err error) { fmt.Fprintln(m.s.Err, "source, trying again:", err) },
 		}}, func(r *client.Response) error {
-			select {
-			case events <- r:
-				return nil
-			case <-following.Done():
+			if !wait.Send(following, events, r) {
 				return context.Cause(following)
 			}
+			return nil
 		})
 	})
 	m.refill = refill{}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"pando/internal/guard/budget"
+	"pando/internal/wait"
 )
 
 // ServeHTTP answers a call that net/http has read, and charges it to the account of its context.
@@ -48,10 +49,7 @@ type body struct {
 }
 
 func (b *body) allowNext() {
-	select {
-	case b.next <- struct{}{}:
-	default:
-	}
+	wait.Signal(b.next)
 }
 
 // Read implements io.Reader for buffers that are longer than a prefix.

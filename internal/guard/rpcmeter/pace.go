@@ -31,12 +31,10 @@ func (c *Call) Pace() {
 	c.paced = true
 	ctx, cancel := context.WithTimeout(c.Context, maxPace)
 	defer cancel()
-	select {
-	case c.turns <- struct{}{}:
-		c.hasTurn = true
-	case <-ctx.Done():
+	if !wait.Send(ctx, c.turns, struct{}{}) {
 		return
 	}
+	c.hasTurn = true
 	for before, drained := c.held(), time.Now(); before >= crowded && time.Since(drained) < stall; {
 		if !wait.Sleep(ctx, drainStep) {
 			return

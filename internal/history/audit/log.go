@@ -14,6 +14,7 @@ import (
 
 	"pando/fsys"
 	"pando/internal/history/traffic"
+	"pando/internal/wait"
 )
 
 const (
@@ -235,19 +236,12 @@ func (l *Log) add(track int, r *Record) {
 		if track != changes {
 			ln.open.From = r.previous()
 		}
-		signal(l.added)
+		wait.Signal(l.added)
 	}
 	ln.records = r.appendTo(ln.records)
 	ln.open.To, ln.open.Ended = r.Position, max(ln.open.Ended, r.Time)
 	if len(ln.records) >= ln.maxBlock {
 		l.seal(track, r.Position)
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 
@@ -284,7 +278,7 @@ func (l *Log) seal(track int, to Position) {
 	default:
 		ln.queue = append(ln.queue, b)
 		ln.queued += b.size()
-		signal(l.sealed)
+		wait.Signal(l.sealed)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
+
+	"pando/internal/wait"
 )
 
 // retryPause is the time between two attempts to write to a stream that fails.
@@ -113,7 +115,7 @@ func (s *stream) offer(track int, b block) {
 	}
 	s.queue, s.missed = append(s.queue, queued{track, b, s.missed}), false
 	s.bytes[track] += b.size()
-	signal(s.wake)
+	wait.Signal(s.wake)
 }
 
 // take takes the oldest blocks out of the queue. gap says that blocks are missing before them.

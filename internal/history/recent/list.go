@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 	"unique"
+
+	"pando/internal/wait"
 )
 
 const (
@@ -77,10 +79,7 @@ func (l *List) Since(since time.Time) []Entry {
 func (l *List) add(line *Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	select {
-	case l.changed <- struct{}{}:
-	default:
-	}
+	wait.Signal(l.changed)
 	at := slices.IndexFunc(l.entries, line.continues)
 	if at < 0 || line.isExpiry() {
 		l.push(line)

@@ -57,10 +57,7 @@ func (c *Clock) update(change func(*state)) *state {
 }
 
 func (c *Clock) askForRound() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(c.wake)
 }
 
 // At returns the agreed time for a recent result of host.Now, and whether a TTL may begin at it.

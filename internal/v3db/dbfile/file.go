@@ -11,6 +11,8 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
+
+	"pando/internal/wait"
 )
 
 // File implements backend.Backend.
@@ -373,10 +375,7 @@ func (g *generation) write(w write) {
 	}
 	if g.redo.note(w); len(g.redo.pending) == 1 {
 		g.dirty.Store(true)
-		select {
-		case g.dirtied <- struct{}{}:
-		default:
-		}
+		wait.Signal(g.dirtied)
 	}
 	switch tx := g.BatchTx(); w.kind {
 	case put:

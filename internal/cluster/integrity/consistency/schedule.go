@@ -48,10 +48,7 @@ func (c *Checker) FirstCheck() {
 
 // Request has the members compare as soon as there is a leader.
 func (c *Checker) Request() {
-	select {
-	case c.requested <- struct{}{}:
-	default:
-	}
+	wait.Signal(c.requested)
 }
 
 // schedule proposes checkpoints until Close.

@@ -111,10 +111,7 @@ func (d *Detector) SetAside(applied, term uint64) {
 		return
 	}
 	d.o.Log.Info(replacing+"A copy is kept. "+whenNeeded, zap.String("copy", dir))
-	select {
-	case d.added <- struct{}{}:
-	default:
-	}
+	wait.Signal(d.added)
 }
 
 const whenNeeded = "A copy is needed only if other members' disks were rolled back"

@@ -21,6 +21,7 @@ import (
 	"pando/internal/member/changes"
 	"pando/internal/peers/peer"
 	"pando/internal/peers/verdict"
+	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
 )
@@ -170,12 +171,10 @@ func (s *Service) destination(r rules.Request, from string) (urls []string, advi
 
 // answer judges a request, and carries it out.
 func (s *Service) answer(ctx context.Context, r rules.Request, from string) (got answer, err error) {
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, s.turn, struct{}{}) {
 		return got, ctx.Err()
 	}
+	defer func() { <-s.turn }()
 	if err := s.Member.ReadBarrier(ctx); err != nil {
 		return got, err
 	}

@@ -163,10 +163,7 @@ func (l *Lookout) screen(ctx context.Context, claims chan<- claim) {
 			if !counts {
 				return
 			}
-			select {
-			case claims <- c:
-			case <-ctx.Done():
-			}
+			wait.Send(ctx, claims, c)
 		})
 	}
 }
