@@ -73,7 +73,7 @@ func (f *flags) scheduleBackups(c *Config) error {
 	case b.Every == 0:
 		return nil
 	case f.backups.dir != "":
-		b.Dir = fullPath(f.backups.dir)
+		b.Dir = datadir.Absolute(f.backups.dir)
 	case c.SelfManaged():
 		b.Dir = filepath.Join(c.DataDir, DefaultBackupDir)
 	default:

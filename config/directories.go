@@ -1,8 +1,6 @@
 package config
 
 import (
-	"path/filepath"
-
 	"pando/internal/datadir"
 )
 
@@ -13,14 +11,14 @@ func (f *flags) directories(c *Config) {
 		c.DataDir, c.defaultDataDir = f.defaultDataDir(), true
 		f.info("no data-dir provided, using default data-dir ./%s", c.DataDir)
 	}
-	c.DataDir = fullPath(c.DataDir)
+	c.DataDir = datadir.Absolute(c.DataDir)
 	c.SnapDir = datadir.InMember(c.DataDir, datadir.Snap)
 	if f.walDir == "" {
 		c.WALDir = datadir.InMember(c.DataDir, datadir.WAL)
 		f.info("the data is in %s", c.DataDir)
 		return
 	}
-	c.WALDir = fullPath(f.walDir)
+	c.WALDir = datadir.Absolute(f.walDir)
 	f.info("the data is in %s, its log in %s", c.DataDir, c.WALDir)
 }
 
@@ -40,10 +38,3 @@ func (f *flags) defaultDataDir() string {
 
 // DataDirIsDefault reports whether no setting names the data directory.
 func (c *Config) DataDirIsDefault() bool { return c.defaultDataDir }
-
-func fullPath(name string) string {
-	if full, err := filepath.Abs(name); err == nil {
-		return full
-	}
-	return name // the working directory is gone
-}

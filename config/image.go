@@ -39,7 +39,7 @@ func (f *flags) formerDirs() []formerDir {
 	case f.usesImageDataDir():
 		return []formerDir{
 			at(bitnamiDataDir, "1001:0"), at(bitnamiClaim, "1001:0"),
-			at(fullPath(named), "0:0"), at(filepath.Join(etcdWorkingDir, named), "0:0"),
+			at(datadir.Absolute(named), "0:0"), at(filepath.Join(etcdWorkingDir, named), "0:0"),
 		}
 	case f.dataDir == chartDataDir:
 		return []formerDir{{bitnamiClaim, "If this is a claim of Bitnami's chart, uninstall this release. " +
@@ -59,7 +59,7 @@ func (f *flags) usesImageDataDir() bool {
 // Bitnami's image listens on all addresses too.
 func (f *flags) openedByImage() error {
 	const name = "listen-client-urls"
-	dir := fullPath(f.dataDir)
+	dir := datadir.Absolute(f.dataDir)
 	ofBitnami := strings.HasPrefix(dir, bitnamiVolume) || dir == bitnamiClaim
 	if ofBitnami || f.from[name] != packagedPrefix+variable(name) {
 		return nil

@@ -95,7 +95,7 @@ func (f *flags) packagedDataDir() error {
 // abandons reports whether a start in the directory chosen may leave the real data behind in other.
 // A member that Pando already runs in chosen continues.
 func abandons(other, chosen string) bool {
-	if fullPath(other) == fullPath(chosen) || sameFile(other, chosen) {
+	if datadir.Absolute(other) == datadir.Absolute(chosen) || sameFile(other, chosen) {
 		return false
 	}
 	// An unreadable chosen directory is not refused here: a server fails there anyway, and `pando health`

@@ -65,18 +65,18 @@ func Writable(dir string) error {
 // which the way ended: the nearest one at or above that of err that is there and
 // can be looked at.
 func barred(f FS, err error, first string, others []string) (dir, at string) {
-	dir = absolute(first)
+	dir = datadir.Absolute(first)
 	at = dir
 	var path *fs.PathError
 	var link *os.LinkError
 	switch {
 	case errors.As(err, &path):
-		at = absolute(path.Path)
+		at = datadir.Absolute(path.Path)
 	case errors.As(err, &link):
-		at = filepath.Dir(absolute(link.New))
+		at = filepath.Dir(datadir.Absolute(link.New))
 	}
 	for _, other := range others {
-		other = absolute(other)
+		other = datadir.Absolute(other)
 		if !within(dir, at) && (within(other, at) || within(at, other) && !within(at, dir)) {
 			dir = other
 			break
@@ -88,14 +88,6 @@ func barred(f FS, err error, first string, others []string) (dir, at string) {
 		}
 		at = filepath.Dir(at)
 	}
-}
-
-// absolute is path as it is without the working directory, which the reader of a log does not know.
-func absolute(path string) string {
-	if abs, err := filepath.Abs(path); err == nil {
-		return abs
-	}
-	return path
 }
 
 // within reports whether path is dir or below it.

@@ -20,7 +20,7 @@ var system = []string{
 // files.
 func System(dir string) bool {
 	return slices.ContainsFunc(system, func(pattern string) bool {
-		match, _ := filepath.Match(pattern, absolute(dir))
+		match, _ := filepath.Match(pattern, datadir.Absolute(dir))
 		return match
 	})
 }
@@ -33,8 +33,8 @@ func Shared(f FS, dir string, others ...string) (shared, known bool) {
 	}
 	entries, err := f.ReadDir(dir)
 	for _, e := range entries {
-		name := filepath.Join(absolute(dir), e.Name())
-		if !ours(e.Name()) && !slices.ContainsFunc(others, func(other string) bool { return other != "" && within(name, absolute(other)) }) {
+		name := filepath.Join(datadir.Absolute(dir), e.Name())
+		if !ours(e.Name()) && !slices.ContainsFunc(others, func(other string) bool { return other != "" && within(name, datadir.Absolute(other)) }) {
 			return true, true
 		}
 	}

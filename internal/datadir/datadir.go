@@ -132,3 +132,12 @@ func KindOf(name string) Kind {
 	}
 	return Foreign
 }
+
+// Absolute returns a path that does not depend on the working directory, which the reader of a log
+// does not know. If the working directory is unknown, the path stays as it is.
+func Absolute(path string) string {
+	if full, err := filepath.Abs(path); err == nil {
+		return full
+	}
+	return path
+}

@@ -46,7 +46,7 @@ func adoptOldLayout(cfg Config, l layout) (layout, error) {
 	if isMember(cfg.FS, cfg.DataDir) {
 		return l, fmt.Errorf("%w: %s is not a data directory but the member directory in one, with the log and the snapshots. "+
 			"Start with --data-dir %s, or move it to a directory named member below the one that --data-dir names",
-			ErrDataDir, cfg.DataDir, filepath.Dir(absolute(cfg.DataDir)))
+			ErrDataDir, cfg.DataDir, filepath.Dir(datadir.Absolute(cfg.DataDir)))
 	}
 	if l.wal != l.usual {
 		return l, fmt.Errorf("%w: %s holds a log of etcd 2.0, which --wal-dir would ignore. Start without --wal-dir, or move the log to %s first",

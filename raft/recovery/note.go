@@ -67,7 +67,7 @@ func updateNote(cfg Config, l layout, md wal.Metadata, newPair string) error {
 		return errors.Join(dataNote(cfg, l).Remove(), durable.Remove(cfg.FS, noteFile(l)))
 	}
 	old = cmp.Or(old, &note{})
-	n := &note{WALDir: absolute(l.wal), Member: hex(md.NodeID), Cluster: hex(md.ClusterID)}
+	n := &note{WALDir: datadir.Absolute(l.wal), Member: hex(md.NodeID), Cluster: hex(md.ClusterID)}
 	n.Pair = cmp.Or(newPair, partnerOfLog(cfg, l).Pair, old.Pair, rand.Text())
 	n.Mount = datadir.MountOf(l.wal)
 	sameLog := newPair == "" && old.WALDir == n.WALDir && old.Member == n.Member && old.Cluster == n.Cluster

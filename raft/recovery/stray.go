@@ -42,7 +42,7 @@ func findStray(f fsys.FS, l layout, roots ...string) (*stray, error) {
 	}
 	var queue []place
 	for _, root := range roots {
-		queue = append(queue, place{absolute(root), 0})
+		queue = append(queue, place{datadir.Absolute(root), 0})
 	}
 	for reads := 0; len(queue) > 0 && reads < strayReads; reads++ {
 		at := queue[0]
@@ -58,7 +58,7 @@ func findStray(f fsys.FS, l layout, roots ...string) (*stray, error) {
 			return s, nil
 		}
 		for _, e := range entries {
-			if name := filepath.Join(at.dir, e.Name()); at.depth < strayDepth && name != absolute(l.snap) && leads(f, name, e, at.depth) {
+			if name := filepath.Join(at.dir, e.Name()); at.depth < strayDepth && name != datadir.Absolute(l.snap) && leads(f, name, e, at.depth) {
 				queue = append(queue, place{name, at.depth + 1})
 			}
 		}
@@ -140,7 +140,7 @@ func part(f fsys.FS, dir, what string) *stray {
 // data directory of etcd 2.0, which has them in the same place.
 func isMember(f fsys.FS, dir string) bool {
 	etcd3, err := present(f, filepath.Join(dir, datadir.Snap, datadir.Database))
-	rest, named := strings.CutPrefix(filepath.Base(absolute(dir)), datadir.Member)
+	rest, named := strings.CutPrefix(filepath.Base(datadir.Absolute(dir)), datadir.Member)
 	return etcd3 && err == nil || named && (rest == "" || strings.ContainsAny(rest[:1], ".-_ ")) // member.old
 }
 

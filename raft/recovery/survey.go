@@ -207,7 +207,7 @@ func setWALDir(l layout, place string) string {
 
 // samePlace reports whether two names lead to the same directory.
 func samePlace(f fsys.FS, a, b string) bool {
-	if absolute(a) == absolute(b) {
+	if datadir.Absolute(a) == datadir.Absolute(b) {
 		return true
 	}
 	first, err := f.Stat(a)
@@ -216,11 +216,4 @@ func samePlace(f fsys.FS, a, b string) bool {
 	}
 	second, err := f.Stat(b)
 	return err == nil && os.SameFile(first, second)
-}
-
-func absolute(path string) string {
-	if abs, err := filepath.Abs(path); err == nil {
-		return abs
-	}
-	return path
 }
