@@ -127,6 +127,28 @@ func TestCancelledCallsLimitOnlyTheirConnection(t *testing.T) {
 	})
 }
 
+// A client may give up all its waiting calls at once, however many they are. Its next call is served.
+func TestBurstOfCancellationsRefusesNoCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const next = 8*maxResets + 1
+		l := newLink(t)
+		finish := l.startWrite(1, writeBuffer)
+		defer finish()
+		for id := uint32(3); id < next; id += 2 {
+			l.call(id)
+			l.read()
+			must.Succeed(t, l.countStream(false))
+		}
+		for id := uint32(3); id < next; id += 2 {
+			must.Succeed(t, l.framer.WriteRSTStream(id, http2.ErrCodeCancel))
+			l.read()
+		}
+		l.call(next)
+		l.read()
+		must.Succeed(t, l.countStream(false))
+	})
+}
+
 // A client may cancel all its watches during a download.
 func TestCancelledWatchesRefuseNoCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

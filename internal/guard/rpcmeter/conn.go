@@ -186,6 +186,7 @@ func (c *conn) clientFrame(kind http2.FrameType, _ http2.Flags, id uint32) {
 		unanswered := open && id > c.answered
 		if unanswered && c.backlog.isBehind() {
 			c.backlog.resets = append(c.backlog.resets, c.newest)
+			c.backlog.mostOpen = max(c.backlog.mostOpen, len(c.streams)-1)
 		}
 		c.closeStream(id)
 	case kind != http2.FrameHeaders || c.streams == nil:
@@ -291,7 +292,7 @@ func (c *conn) countStream(costly bool) error {
 	if !costly {
 		c.backlog.costly--
 	}
-	if len(c.backlog.resets) >= maxResets {
+	if len(c.backlog.resets) >= maxResets+c.backlog.mostOpen {
 		return errResets
 	}
 	if c.admitted == c.held() {
