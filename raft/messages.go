@@ -118,6 +118,9 @@ func (l *loop) send(m *raftpb.Message) {
 	case kind == raftpb.MsgVote && m.GetTerm() > l.toDisk.ballot.term:
 		l.fired("durable term")
 		l.toDisk.holdVoteRequest(m)
+	case kind == raftpb.MsgReadIndex && !l.startup.ready:
+		l.logChecks.askVoters() // the leader's reply then arrives before this read makes the member ready
+		l.outbox.add(m)
 	case kind == raftpb.MsgHeartbeat && l.handover.keepsSilent():
 	case kind == raftpb.MsgHeartbeat && l.handover.pausesHeartbeats(m.GetTo()):
 		l.fired("paused heartbeat")

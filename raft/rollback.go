@@ -205,6 +205,13 @@ func (g *logChecks) askForLogEnds() {
 	}
 	if g.leading || c.ticks > longerPatience*g.liveness.timeout {
 		g.rollbackCheck = nil
+	}
+	g.askVoters()
+}
+
+// askVoters asks the other voters where their logs end, while the rollback check lasts.
+func (g *logChecks) askVoters() {
+	if g.rollbackCheck == nil {
 		return
 	}
 	for _, id := range g.conf.GetVoters() {

@@ -268,3 +268,24 @@ func TestRollbackCheckEndsSoonUnderLoad(t *testing.T) {
 		t.Errorf("the member still doubts its log\n%s", s.describeMembers())
 	}
 }
+
+// A rolling restart stops the leader as soon as the last member is ready, which can be before that
+// member's first tick. The election must not wait for the log of the stopped leader.
+func TestMemberThatHasJustBecomeReadyDelaysNoElection(t *testing.T) {
+	for downtime := time.Duration(0); downtime < 100*time.Millisecond; downtime += 20 * time.Millisecond {
+		s, lead, restarted := calmCluster(t, func(p *simPlan) { p.cautious = true })
+		restarted.crash(false)
+		s.pass(downtime)
+		restarted.start()
+		lead.writesWithin(time.Second)
+		s.within(time.Second, "the start", func() bool { return restarted.node.loop.startup.ready })
+		lead.crash(false)
+		for _, m := range []*simMember{restarted, s.members[restarted.id%3]} {
+			m.ask(func() { m.node.loop.failover.doubt(lead.id) })
+		}
+		s.within(restarted.node.cfg.Election, "an election", func() bool { return s.leader() != nil })
+		if s.check.violation != "" {
+			t.Errorf("after a downtime of %v: %s", downtime, s.check.violation)
+		}
+	}
+}
