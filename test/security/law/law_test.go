@@ -1,3 +1,5 @@
+//go:build long
+
 package law
 
 import (
@@ -13,7 +15,6 @@ import (
 	"pando/internal/wait"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
-	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
@@ -27,7 +28,6 @@ const (
 )
 
 func TestLaw(t *testing.T) {
-	need.Long(t)
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("PANDO_TEST_LAW_TIME"), "0"))
 	must.Succeed(t, err)
 	end := time.Now().Add(duration)
