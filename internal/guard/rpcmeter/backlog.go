@@ -1,10 +1,13 @@
 package rpcmeter
 
 import (
+	"math"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"pando/internal/guard/budget"
 )
 
 const (
@@ -25,8 +28,8 @@ var errResets = status.Error(codes.Unavailable,
 // queued, whatever their size. A lower limit for all replies would deadlock with a busy client that
 // has such a limit too. So only frames that a correct client sends rarely make the reading stop.
 type backlog struct {
-	// costly counts the SETTINGS frames and the costly calls since the queue was empty. Each may hold
-	// many kilobytes. A malformed call is costly, so every call counts until it reaches chargeStream.
+	// costly counts the SETTINGS frames and the malformed calls since the queue was empty. Each may hold
+	// many kilobytes. Every call counts until chargeStream has found it well-formed.
 	costly int
 	// resets has an entry for each reset stream whose first response may still be queued. The entry is the
 	// newest stream at the time of the reset. The queue keeps its order, so a frame of a later stream ends
@@ -36,14 +39,21 @@ type backlog struct {
 	// mostOpen is the most streams that stayed open at such a reset. It raises the limit, because a client
 	// may cancel all its calls at once, and those calls then hold no more memory than before.
 	mostOpen  int
+	metadata  []queuedMetadata
 	writing   bool
 	busyUntil time.Time // zero unless the last write was a full buffer
 }
 
-// isCostly reports whether the reply to a well-formed call may hold more than a stream's share of the
-// budget. A queued reply keeps the call's metadata, also after the call has ended.
-func isCostly(contentTypes []string, metadataBytes int) bool {
-	return len(contentTypes) != 1 || len(contentTypes[0]) > maxContentType || metadataBytes > freeMetadata
+// queuedMetadata is the charge for the large metadata of a call that has ended. A queued reply keeps
+// that metadata, so the charge ends as an entry of backlog.resets does.
+type queuedMetadata struct {
+	newest uint32
+	hold   *budget.Hold
+}
+
+// isMalformed reports whether a call that gRPC accepts has content types that no correct client sends.
+func isMalformed(contentTypes []string) bool {
+	return len(contentTypes) != 1 || len(contentTypes[0]) > maxContentType
 }
 
 func (b *backlog) hasRoom() bool  { return b.costly < maxCostly }
@@ -74,7 +84,31 @@ func (c *conn) wrote(n int) {
 	c.backlog.writing, c.backlog.busyUntil = false, time.Now().Add(writerPatience)
 }
 
-func (c *conn) clearBacklog() {
-	c.backlog = backlog{}
+// closeAfterQueue closes a hold once the replies that are queued now have been written.
+func (c *conn) closeAfterQueue(hold *budget.Hold) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.backlog.isBehind() {
+		hold.Close()
+		return
+	}
+	c.backlog.metadata = append(c.backlog.metadata, queuedMetadata{c.newest, hold})
+}
+
+// releaseBefore ends the charges for the replies that were queued before a stream began.
+func (c *conn) releaseBefore(id uint32) {
+	b := &c.backlog
+	for len(b.resets) > 0 && b.resets[0] < id {
+		b.resets = b.resets[1:]
+	}
+	for len(b.metadata) > 0 && b.metadata[0].newest < id {
+		b.metadata[0].hold.Close()
+		b.metadata = b.metadata[1:]
+	}
 	c.uncountStreams()
+}
+
+func (c *conn) clearBacklog() {
+	c.releaseBefore(math.MaxUint32)
+	c.backlog = backlog{}
 }

@@ -2,12 +2,17 @@ package rpcmeter
 
 import (
 	"bytes"
+	"context"
 	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/tap"
 
 	"pando/internal/guard/budget"
 	"pando/internal/wait"
@@ -169,5 +174,39 @@ func TestCancelledWatchesRefuseNoCall(t *testing.T) {
 		l.read()
 		must.Succeed(t, l.countStream(false))
 		finish()
+	})
+}
+
+// Calls with large metadata must not stop the reading, because gRPC 1.83's client stops reading when its
+// own frames pile up. The metadata stays charged until a later stream's frame shows that the replies have left.
+func TestLargeMetadataIsChargedWhileItsReplyIsQueued(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const calls, size = 2 * maxCostly, 2 * freeMetadata
+		l := newLink(t)
+		client := peer.NewContext(t.Context(), &peer.Peer{LocalAddr: l.LocalAddr()})
+		header := metadata.Pairs("content-type", "application/grpc", "token", strings.Repeat("x", size))
+		finish := l.startWrite(1, writeBuffer)
+		for i := range uint32(calls) {
+			l.call(2*i + 3)
+			l.read()
+			ctx, end := context.WithCancel(client)
+			must.Return(t)(chargeStream(ctx, &tap.Info{Header: header}))
+			end()
+			if !l.backlog.hasRoom() {
+				t.Errorf("the reading stops after %d calls", i+1)
+				break
+			}
+		}
+		synctest.Wait()
+		if n := l.budget.Usage().Used.Memory; n < calls*size {
+			t.Errorf("only %d bytes are charged while the replies are queued", n)
+		}
+		finish()
+		l.call(2*calls + 3)
+		l.read()
+		defer l.startWrite(2*calls+3, writeBuffer)()
+		if n := l.budget.Usage().Used.Memory; n != 0 {
+			t.Errorf("%d bytes are charged after the replies have left", n)
+		}
 	})
 }

@@ -158,8 +158,8 @@ func (c *conn) Close() error {
 	for id := range c.streams {
 		c.closeStream(id)
 	}
-	c.streams, c.backlog.resets = nil, nil
-	c.uncountStreams()
+	c.streams = nil
+	c.clearBacklog()
 	c.mu.Unlock()
 	return c.Conn.Close()
 }
@@ -205,10 +205,7 @@ func (c *conn) serverFrame(kind http2.FrameType, flags http2.Flags, id uint32) {
 		return
 	}
 	c.answered = max(c.answered, id)
-	for len(c.backlog.resets) > 0 && c.backlog.resets[0] < id {
-		c.backlog.resets = c.backlog.resets[1:]
-		c.uncountStreams()
-	}
+	c.releaseBefore(id)
 	if kind == http2.FrameRSTStream || kind == http2.FrameHeaders && flags.Has(http2.FlagHeadersEndStream) {
 		c.closeStream(id)
 	}
@@ -265,31 +262,31 @@ func (c *conn) clientData(id uint32, p []byte) {
 func chargeStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 	client, _ := peer.FromContext(ctx)
 	c := client.LocalAddr.(connAddr).conn
+	if err := c.countStream(isMalformed(info.Header["content-type"])); err != nil {
+		return ctx, err
+	}
 	size := len(info.FullMethodName)
 	for name, values := range info.Header {
 		for _, value := range values {
 			size += len(name) + len(value) + headerOverhead
 		}
 	}
-	if err := c.countStream(isCostly(info.Header["content-type"], size)); err != nil {
-		return ctx, err
-	}
 	if size > freeMetadata {
 		hold := &budget.Hold{Account: c.account}
 		if err := hold.Take(int64(size)); err != nil {
 			return ctx, asStatus(err)
 		}
-		context.AfterFunc(ctx, hold.Close)
+		context.AfterFunc(ctx, func() { c.closeAfterQueue(hold) })
 	}
 	return ctx, nil
 }
 
 // countStream counts one more stream. gRPC does not say which, and it may have been reset already.
 // The error is a status.
-func (c *conn) countStream(costly bool) error {
+func (c *conn) countStream(malformed bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !costly {
+	if !malformed {
 		c.backlog.costly--
 	}
 	if len(c.backlog.resets) >= maxResets+c.backlog.mostOpen {

@@ -3,7 +3,8 @@
 // They call gRPC and the JSON routes, with and without TLS, at a member and through a proxy.
 //
 // Five laws have to hold: the process lives, another client is served, the budget for clients is
-// released, a stop is clean, and a connection whose client does not read holds little memory.
+// released, a stop is clean, and a connection whose client does not read holds little memory
+// outside the budget.
 //
 // PANDO_TEST_SEED selects the frames. PANDO_TEST_FRAMES_TIME, such as 20m, repeats the test with the
 // following seeds for so long.

@@ -87,17 +87,22 @@ func (g *rig) mustServe(key, value string) {
 func (g *rig) awaitEmptyBudget() {
 	g.t.Helper()
 	server.Eventually(g.t, "the budget is released", func() error {
-		page, err := server.FetchOK(g.web, "GET", g.processes[0].Endpoint+"/metrics", "")
-		must.Succeed(g.t, err)
 		for _, resource := range []string{"memory", "streams", "watchers"} {
-			used, err := server.ParseMetric(page, `pando_budget_used{resource="`+resource+`"}`)
-			must.Succeed(g.t, err)
-			if used != 0 {
+			if used := g.budgetUsed(resource); used != 0 {
 				return fmt.Errorf("%s: %v", resource, used)
 			}
 		}
 		return nil
 	})
+}
+
+// budgetUsed returns how much of a resource the member has charged to its clients.
+func (g *rig) budgetUsed(resource string) int64 {
+	page, err := server.FetchOK(g.web, "GET", g.processes[0].Endpoint+"/metrics", "")
+	must.Succeed(g.t, err)
+	used, err := server.ParseMetric(page, `pando_budget_used{resource="`+resource+`"}`)
+	must.Succeed(g.t, err)
+	return int64(used)
 }
 
 // stopCleanly also fails for a panic from which a process has recovered.

@@ -25,7 +25,7 @@ import (
 const (
 	// A flood has so many rounds, which is more than gRPC's queue has room for.
 	rounds = 12_000
-	// maxGrowth is what a flood may add for each process of a small rig, garbage included.
+	// maxGrowth is what a flood may add outside the budget for each process of a small rig, garbage included.
 	maxGrowth = 16 << 20
 )
 
@@ -134,12 +134,19 @@ func (g *rig) settledMemory() (sum int64) {
 	}
 }
 
+// unchargedMemory returns the settled memory that the budget does not explain. Garbage and the
+// allocator's rounding add up to half to the charged bytes.
+func (g *rig) unchargedMemory() int64 {
+	settled := g.settledMemory()
+	return settled - g.budgetUsed("memory")*3/2
+}
+
 // holdsLittle sends a flood, and checks the law on memory. The client reads so many bytes in 10 ms.
 // The server may stop reading, or close the connection. A busy machine can only hide a fault.
 func (g *rig) holdsLittle(reads int64, round func(*flood)) {
 	conn, f := g.clog()
 	defer conn.Close()
-	before := g.settledMemory()
+	before := g.unchargedMemory()
 	for range rounds {
 		round(f)
 	}
@@ -148,8 +155,8 @@ func (g *rig) holdsLittle(reads int64, round func(*flood)) {
 	defer server.Repeat(g.t, 10*time.Millisecond, func(int) { _, _ = io.CopyN(io.Discard, conn, reads) })()
 	defer conn.SetDeadline(time.Now())
 	sending.Go(func() { _, _ = f.pending.WriteTo(conn) })
-	growth := g.settledMemory() - before
-	g.t.Logf("the flood has taken %d MiB", growth>>20)
+	growth := g.unchargedMemory() - before
+	g.t.Logf("the flood has taken %d MiB outside the budget", growth>>20)
 	if most := maxGrowth * int64(len(g.processes)); growth > most {
 		g.t.Errorf("that is more than %d MiB", most>>20)
 	}
