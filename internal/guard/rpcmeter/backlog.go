@@ -34,7 +34,7 @@ type backlog struct {
 	// resets has an entry for each reset stream whose first response may still be queued. The entry is the
 	// newest stream at the time of the reset. The queue keeps its order, so a frame of a later stream ends
 	// the entry. Until then the stream counts in the budget. Correct clients reset streams too, so at the
-	// limit the reading continues, and new calls are refused. That leaves the budget to other clients.
+	// limit the reading continues, and new calls are refused. The limit bounds this client's share.
 	resets []uint32
 	// mostOpen is the most streams that stayed open at such a reset. It raises the limit, because a client
 	// may cancel all its calls at once, and those calls then hold no more memory than before.

@@ -18,7 +18,7 @@ const (
 	// maxUnadmitted bounds the streams of a connection whose refusal the client has not read.
 	maxUnadmitted = 20_000
 	// maxUnanswered bounds the bytes that a client sends between two writes of the server. Flow control
-	// keeps a correct client below it. For any other client, gRPC would queue window updates without end.
+	// keeps a correct client's messages below it. Without the bound, gRPC could queue window updates without end.
 	maxUnanswered = 2 * connWindow
 	// freeMetadata is how many bytes of a call's headers are not charged. A header counts for
 	// headerOverhead more than its text, as in HTTP/2.
