@@ -105,7 +105,10 @@ const maxPlaceholder = 1 << 20
 // without --with-v3: it has a log index, and no bucket for keys.
 func (f *liveFile) IsPlaceholder() bool {
 	return f.peek(func(tx *bolt.Tx) bool {
-		if tx.Size() > maxPlaceholder || checkPages(f.path, tx) != nil {
+		if tx.Size() > maxPlaceholder {
+			return false
+		}
+		if _, err := verifyPages(f.path, tx, unpaced); err != nil { // damage can rename the bucket
 			return false
 		}
 		return tx.Bucket(schema.Key.Name()) == nil && storedValue(tx, schema.Meta, schema.MetaConsistentIndexKeyName) != nil

@@ -307,6 +307,8 @@ func TestStartOnARandomlyDamagedDatabase(t *testing.T) {
 			truncate(t, db, at)
 		case 3, 4, 5:
 			overwrite(t, db, at/512*512, make([]byte, 512))
+		case 6: // without its bucket for keys, the file resembles a copy by `etcdctl backup`
+			overwrite(t, db, 0, bytes.ReplaceAll(whole, []byte("key"), []byte("kex")))
 		default:
 			overwrite(t, db, at, []byte{whole[at] ^ 1<<random.IntN(8)})
 		}
