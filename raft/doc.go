@@ -66,6 +66,7 @@
 //	proposals.go        proposals, and those who make them
 //	queue.go            proposals that the loop has not taken yet
 //	submit.go           how it takes them
+//	groupcommit.go      how long they wait for more, on a busy machine
 //	waiters.go          proposals whose callers want to know what came of them
 //	forwarding.go       proposals to the leader, across elections and lost messages
 //	fences.go           proposals that must not follow a change of the rules

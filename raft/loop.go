@@ -18,13 +18,14 @@ type loop struct {
 	n  *Node
 	rn *etcdraft.RawNode
 
-	runner    runner    // which goroutine runs the loop
-	clock     *clock    // when a tick is due
-	timers    timers    // of the loop's own goroutine
-	startup   startup   // until Ready
-	toApplier toApplier // what waits for the state machine
-	idleness  idleness  // since when nothing is written
-	leaveAt   uint64    // the tick at which a removed member stops
+	runner      runner      // which goroutine runs the loop
+	clock       *clock      // when a tick is due
+	timers      timers      // of the loop's own goroutine
+	startup     startup     // until Ready
+	toApplier   toApplier   // what waits for the state machine
+	groupCommit groupCommit // proposals that wait for more
+	idleness    idleness    // since when nothing is written
+	leaveAt     uint64      // the tick at which a removed member stops
 
 	// The parts. Each uses only those above it.
 	outbox       outbox       // messages to other members

@@ -131,7 +131,13 @@ func (q *queue) setFull(why error) {
 
 // empty reports whether nothing waits.
 func (q *queue) empty() bool {
+	count, _ := q.size()
+	return count == 0
+}
+
+// size returns how many proposals wait, and their bytes.
+func (q *queue) size() (count, bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.items) == 0
+	return len(q.items), q.bytes
 }

@@ -3,12 +3,15 @@ package raft
 import (
 	"slices"
 	"time"
+
+	"pando/internal/host/cpu"
 )
 
 // timers run out on the loop's own goroutine.
 type timers struct {
 	tick     *time.Timer // of the clock
 	campaign *time.Timer // of the failover
+	batch    *time.Timer // of the group commit
 	question *time.Timer // of the pace of reads
 }
 
@@ -24,6 +27,8 @@ func (l *loop) share() {
 	l.clock = newClock(l.cfg.Heartbeat, l.cfg.Election, l.cfg.env, l.timers.tick)
 	l.timers.campaign = stoppedTimer()
 	l.failover.timer = l.timers.campaign
+	l.timers.batch = stoppedTimer()
+	l.groupCommit.timer, l.groupCommit.saturated = l.timers.batch, new(cpu.Meter).Saturated
 	l.timers.question = stoppedTimer()
 	l.reads.pace.timer = l.timers.question
 	l.runner.shared = true
@@ -35,6 +40,7 @@ func (l *loop) serve() {
 	defer l.handBack()
 	defer l.timers.tick.Stop()
 	defer l.timers.campaign.Stop()
+	defer l.timers.batch.Stop()
 	defer l.timers.question.Stop()
 	l.runAs(urgent)
 	for {
@@ -47,6 +53,8 @@ func (l *loop) serve() {
 			l.handle(func() { event(l) })
 		case <-l.timers.campaign.C:
 			l.handle(l.failover.campaignEarly)
+		case <-l.timers.batch.C:
+			l.handle(l.groupCommit.end)
 		case <-l.timers.question.C:
 			l.handle(l.reads.pace.endGap)
 		case <-l.n.stop:

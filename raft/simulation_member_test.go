@@ -175,6 +175,8 @@ func (m *simMember) start() {
 	}
 	n.loop.failover.timer = timerFunc(m.hurry)
 	n.loop.reads.pace.timer = timerFunc(m.paceReads)
+	n.loop.groupCommit.timer = timerFunc(m.gather)
+	n.loop.groupCommit.saturated = func(now time.Time) bool { return !m.s.plan.calm && now.Unix()%2 == 0 }
 	m.clock = newClock(n.cfg.Heartbeat, n.cfg.Election, m, timerFunc(m.resetTimer))
 	m.resetTimer(n.cfg.Heartbeat)
 	m.told, m.acknowledged = false, offer{}
@@ -215,6 +217,12 @@ func (m *simMember) hurry(d time.Duration) bool {
 // paceReads stands for the question timer in loop.serve.
 func (m *simMember) paceReads(d time.Duration) bool {
 	m.after(d, func() { m.ask(m.node.loop.reads.pace.endGap) })
+	return true
+}
+
+// gather stands for the batch timer in loop.serve.
+func (m *simMember) gather(d time.Duration) bool {
+	m.after(d, func() { m.ask(m.node.loop.groupCommit.end) })
 	return true
 }
 

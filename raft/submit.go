@@ -37,7 +37,9 @@ func (l *loop) proposeAsLeader() {
 	case l.n.queue.empty():
 		// There is nothing to append.
 	case l.congested():
-		// The log has to shrink first. This check is the last, because it asks for a wake-up.
+		// The log has to shrink first. The last two checks come last, because they ask for a wake-up.
+	case l.gathers():
+		// The machine is short of CPU time, so a larger batch answers everybody sooner.
 	default:
 		l.stepBatch(l.forwarding.dropStale(l.n.queue.take()))
 	}
@@ -99,9 +101,22 @@ func (l *loop) proposeAgain(term uint64) {
 	}
 }
 
+// gathers reports whether the queued proposals wait for more.
+func (l *loop) gathers() bool {
+	unapplied := int(max(l.appended, l.applied) - l.applied)
+	queued, bytes := l.n.queue.size()
+	waits := l.groupCommit.waits(queued, bytes, unapplied, l.cfg.env.now())
+	if waits {
+		l.fired("group commit")
+	}
+	return waits
+}
+
 // takesProposals reports whether it is worth running the loop for the queued proposals. Otherwise
-// the disk will run the loop when its write is done. Any goroutine may call it.
-func (l *loop) takesProposals() bool { return !l.runner.awaitsDisk.Load() }
+// the disk or the timer will run it. Any goroutine may call it.
+func (l *loop) takesProposals() bool {
+	return !l.runner.awaitsDisk.Load() && !l.groupCommit.lacks(l.n.queue.size())
+}
 
 // congested reports whether more entries would take more memory than the log may have, now or at the
 // next start. A leader then lets proposals wait. A follower drops appends, which its leader repeats.
