@@ -37,7 +37,7 @@ func (l *loop) proposeAsLeader() {
 	case l.n.queue.empty():
 		// There is nothing to append.
 	case l.congested():
-		// The log has to shrink first. The last two checks come last, because they ask for a wake-up.
+		// The log has to shrink first. This check and the next come last, because they ask for a wake-up.
 	case l.gathers():
 		// The machine is short of CPU time, so a larger batch answers everybody sooner.
 	default:

@@ -108,7 +108,8 @@ func (f *liveFile) IsPlaceholder() bool {
 		if tx.Size() > maxPlaceholder {
 			return false
 		}
-		if _, err := verifyPages(f.path, tx, unpaced); err != nil { // damage can rename the bucket
+		// A file with a wrong checksum is no placeholder, because damage can rename the bucket for keys.
+		if _, err := verifyPages(f.path, tx, unpaced); err != nil {
 			return false
 		}
 		return tx.Bucket(schema.Key.Name()) == nil && storedValue(tx, schema.Meta, schema.MetaConsistentIndexKeyName) != nil

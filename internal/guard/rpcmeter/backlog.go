@@ -34,7 +34,8 @@ type backlog struct {
 	// resets has an entry for each reset stream whose first response may still be queued. The entry is the
 	// newest stream at the time of the reset. The queue keeps its order, so a frame of a later stream ends
 	// the entry. Until then the stream counts in the budget. Correct clients reset streams too, so at the
-	// limit the reading continues, and new calls are refused. The limit bounds this client's share.
+	// limit the reading continues, and new calls are refused. The limit bounds how many
+	// streams of the budget such calls can take.
 	resets []uint32
 	// mostOpen is the most streams that stayed open at such a reset. It raises the limit, because a client
 	// may cancel all its calls at once, and those calls then hold no more memory than before.
@@ -45,9 +46,9 @@ type backlog struct {
 }
 
 // queuedMetadata is the charge for the large metadata of a call that has ended. A queued reply keeps
-// that metadata, so the charge ends as an entry of backlog.resets does.
+// that metadata, so the charge lasts until a later stream's frame is written, or the queue is empty.
 type queuedMetadata struct {
-	newest uint32
+	newest uint32 // the newest stream when the call ended
 	hold   *budget.Hold
 }
 
