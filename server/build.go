@@ -150,8 +150,9 @@ func (p *parts) prepare() error {
 	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: p.clock.Now})
 	p.member = member.New(p.life, member.Options{
 		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log,
-		Quota:   quota.New(tree, cfg.Limits.QuotaV2, memory.OfProcess(), p.log),
-		Metrics: metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return p.status.State() }), // for scrapes
+		Quota:     quota.New(tree, cfg.Limits.QuotaV2, memory.OfProcess(), p.log),
+		Metrics:   metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return p.status.State() }), // for scrapes
+		Connected: func(id uint64) bool { return p.links.Active(id) },
 	})
 	p.links = links.New(p.member, p.begin.Mark)
 	p.peers = links.NewPort(p.life, p.links)
@@ -430,7 +431,7 @@ func (p *parts) serve() {
 	p.run(p.links.ReportAbsences)
 	p.run(p.awaitConnection)
 	p.run(p.announceStart)
-	p.run(func(ctx context.Context) { p.member.SettleMemberList(ctx, p.links.Active) })
+	p.run(p.member.SettleMemberList)
 	p.run(p.watchEngine)
 	p.run(p.watchDisks)
 	p.run(func(ctx context.Context) { p.check(p.open(ctx)) })

@@ -35,6 +35,8 @@ type Options struct {
 	Audit   *audit.Log // nil if nothing is recorded
 	Verdict Verdict
 	Log     *zap.Logger
+	// Connected reports whether a stream to another member is open.
+	Connected func(id uint64) bool
 }
 
 // Verdict is what comparing the member with the others has found.

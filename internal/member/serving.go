@@ -130,21 +130,35 @@ func (m *Member) WaitReady(ctx context.Context) error {
 }
 
 // listPatience is how long the member list waits for a first election, or for this member's first record.
-// It stays below the 5 s that many clients wait, because scripts read the list of a founder without a quorum.
 func (m *Member) listPatience() time.Duration { return min(3*m.Config.Election, 4*time.Second) }
+
+// lonePatience is how long the member list waits for the other founders to connect. Scripts read the
+// list of a founder without a quorum, and many clients give up after 2 s.
+const lonePatience = 1500 * time.Millisecond
+
+// ReachesQuorum reports whether this member and the voters that are connected to it are a majority.
+func (m *Member) ReachesQuorum() bool {
+	voters, reached := m.Voters(), 0
+	for _, id := range voters {
+		if id == m.MemberID() || m.Connected(id) {
+			reached++
+		}
+	}
+	return reached > len(voters)/2
+}
 
 func (m *Member) published() bool { return len(m.Record().ClientURLs) > 0 }
 
 // SettleMemberList ends the waits in AwaitMemberList once this member has published its client URLs.
 // Other new members publish at about the same time, and get three heartbeats if they are connected.
-func (m *Member) SettleMemberList(ctx context.Context, connected func(id uint64) bool) {
+func (m *Member) SettleMemberList(ctx context.Context) {
 	defer close(m.listSettled)
 	if !wait.For(ctx, m.Replayed()) || m.published() {
 		return
 	}
 	wait.For(ctx, m.Ready())
 	poll(ctx, m.listPatience(), m.published)
-	expected := func(other store.Member) bool { return len(other.ClientURLs) == 0 && connected(other.ID) }
+	expected := func(other store.Member) bool { return len(other.ClientURLs) == 0 && m.Connected(other.ID) }
 	poll(ctx, 3*m.Config.Heartbeat, func() bool { return !slices.ContainsFunc(m.View().Members(), expected) })
 }
 
@@ -166,9 +180,10 @@ func (m *Member) AwaitMemberList(ctx context.Context, patience time.Duration) er
 	patient, cancel := context.WithTimeout(ctx, cmp.Or(patience, m.RequestTimeout()))
 	defer cancel()
 	if !m.published() {
-		young, cancel := context.WithDeadline(patient, m.started.Add(m.listPatience()))
-		defer cancel()
-		wait.For(young, m.listSettled)
+		m.awaitSettledList(patient, min(lonePatience, m.listPatience()))
+		if m.ReachesQuorum() {
+			m.awaitSettledList(patient, m.listPatience())
+		}
 	}
 	incomplete := len(m.View().Members()) == 0 || (!m.published() && m.CatchingUp())
 	if incomplete && m.AwaitOpen(ctx) != nil {
@@ -181,4 +196,11 @@ func (m *Member) AwaitMemberList(ctx context.Context, patience time.Duration) er
 		return outcome.ErrStopped
 	}
 	return nil
+}
+
+// awaitSettledList waits for SettleMemberList, but only until this member has run for the given time.
+func (m *Member) awaitSettledList(ctx context.Context, uptime time.Duration) {
+	ctx, cancel := context.WithDeadline(ctx, m.started.Add(uptime))
+	defer cancel()
+	wait.For(ctx, m.listSettled)
 }

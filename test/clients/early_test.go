@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
@@ -20,11 +21,11 @@ import (
 
 // These clients start together with a new cluster. Each asks for the member list first, and believes it.
 
-// withNewCluster runs a story on a cluster that has not started. The members wait only three election
-// timeouts for their first leader, so a story that fails later than that is repeated.
+// withNewCluster runs a story on a cluster that has not started. A founder waits only 1.5 s for the
+// other founders to connect, so a story that fails later than that is repeated.
 func withNewCluster(t *testing.T, size int, story func(c *cluster.Cluster, first *cluster.Member) error) {
 	server.Build(t)
-	timing.Outrun(t, 3*cluster.Election, func(*timing.Timer) error {
+	timing.Outrun(t, 1500*time.Millisecond, func(*timing.Timer) error {
 		c := cluster.New(t, cluster.Options{Size: size, Direct: true, Args: []string{"--heartbeat-interval", "200"}})
 		return story(c, c.Members()[0])
 	})

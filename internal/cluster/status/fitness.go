@@ -17,14 +17,8 @@ const hungDiskMemory = 5 * time.Minute
 
 // unfitToLead reports whether this member would lose or give back a leadership that it was handed.
 func (r *Reporter) unfitToLead() bool {
-	st, voters := r.Member.Status(), r.Member.Voters()
-	reached := 0
-	for _, id := range voters {
-		if id == st.MemberID || r.Links.Active(id) {
-			reached++
-		}
-	}
-	return reached <= len(voters)/2 || time.Since(st.DiskHung) < hungDiskMemory || r.Member.Stopping() || r.Member.OutOfRoom()
+	diskHung := time.Since(r.Member.Status().DiskHung) < hungDiskMemory
+	return !r.Member.ReachesQuorum() || diskHung || r.Member.Stopping() || r.Member.OutOfRoom()
 }
 
 // FitToLead implements sites.Health. An etcd cannot be asked, and counts as fit while it is connected.

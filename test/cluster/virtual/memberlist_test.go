@@ -130,7 +130,8 @@ func TestFirstChangeOfMembersListsClientURLs(t *testing.T) {
 }
 
 func TestFounderWithoutAQuorumListsTheMembers(t *testing.T) {
-	for election, wait := range map[time.Duration]time.Duration{time.Second: 3 * time.Second, 50 * time.Second: 4 * time.Second} {
+	const wait = 1500 * time.Millisecond // many clients give up after 2 s
+	for _, election := range []time.Duration{time.Second, 50 * time.Second} {
 		t.Run(election.String(), func(t *testing.T) {
 			run(t, options{election: election}, func(c *cluster) {
 				first := c.founders(3)[0]
@@ -149,6 +150,30 @@ func TestFounderWithoutAQuorumListsTheMembers(t *testing.T) {
 	}
 }
 
+// The founders are connected, but their first election is far away.
+func TestSlowElectionDelaysTheMemberListFourSeconds(t *testing.T) {
+	run(t, options{election: 50 * time.Second}, func(c *cluster) {
+		founders := c.founders(3)
+		founders[0].start()
+		founders[1].start()
+		founders[0].lists(4*time.Second + atOnce)
+		founders[0].lists(atOnce)
+	})
+}
+
+// The first founder is alone when the request arrives.
+func TestFoundersASecondApartListClientURLs(t *testing.T) {
+	run(t, withFlags.options(), func(c *cluster) {
+		founders := c.founders(3)
+		founders[0].start()
+		var asking sync.WaitGroup
+		defer asking.Wait()
+		asking.Go(func() { founders[0].lists(slowest, founders...) })
+		c.pass(1.2)
+		c.heal(founders[1:]...)
+	})
+}
+
 // Pando's own client would give up before a founder does.
 func TestImpatientClientGetsTheMemberList(t *testing.T) {
 	run(t, withFlags.options(), func(c *cluster) {
@@ -156,8 +181,8 @@ func TestImpatientClientGetsTheMemberList(t *testing.T) {
 		first.start()
 		r, err := http.NewRequest("GET", first.clientURL()+"/v2/members", nil)
 		inprocess.Must(c.t, err)
-		r.Header.Set("X-Pando-Patience", "1.5s")
-		impatient := http.Client{Transport: c.client.Transport, Timeout: 2 * time.Second}
+		r.Header.Set("X-Pando-Patience", "0.5s")
+		impatient := http.Client{Transport: c.client.Transport, Timeout: time.Second}
 		resp, err := impatient.Do(r)
 		inprocess.Must(c.t, err)
 		resp.Body.Close()

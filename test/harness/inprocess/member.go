@@ -75,7 +75,7 @@ func start(t testing.TB, all *sync.Map, id uint64, founders []raft.Member, args 
 	m := &Member{Peers: &Network{all: all, answers: map[string]peer.Answer{}}, Stop: stop, t: t}
 	tree, log := store.New(store.Options{HistorySize: cfg.EventHistory, Now: time.Now}), zap.NewNop()
 	m.Member = member.New(life, member.Options{
-		Config: cfg, Store: tree, Verdict: m, Log: log,
+		Config: cfg, Store: tree, Verdict: m, Log: log, Connected: func(uint64) bool { return false },
 		Metrics: metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return metrics.State{} }),
 	})
 	out := make(outbox, 1024)
