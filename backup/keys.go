@@ -84,11 +84,7 @@ func visitDatabase(file string, found source, visit func(key, value string, leas
 
 func walkKeys(n *store.Node, key string, timed bool, visit func(Key)) {
 	timed = timed || n.Expiration() != 0
-	if !n.Dir() {
-		visit(Key{Name: key, Value: n.Value(), Timed: timed})
-		return
-	}
-	visit(Key{Name: key, Dir: true, Timed: timed})
+	visit(Key{Name: key, Value: n.Value(), Dir: n.Dir(), Timed: timed})
 	for child := range n.Children() {
 		walkKeys(child, path.Join(key, child.Name()), timed, visit)
 	}
