@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"pando/internal/wait"
 )
 
 // startingAt returns a client with the same connections, and with a separate order of the endpoints.
@@ -53,10 +55,7 @@ func stagger[T any](ctx context.Context, c *Client, attempts int, delay time.Dur
 			via := order.startingAt(begun)
 			running.Go(func() {
 				value, err := attempt(ctx, via)
-				select {
-				case results <- result{via, value, err}:
-				case <-ctx.Done():
-				}
+				wait.Send(ctx, results, result{via, value, err})
 			})
 			begun++
 			due = time.After(delay)
