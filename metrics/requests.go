@@ -45,27 +45,15 @@ func (l *latency) read(from int) (cumulative map[float64]uint64, count uint64, s
 	return cumulative, count, time.Duration(l.sum.Load()).Seconds()
 }
 
-// method is an HTTP method in the labels; the last stands for all that the API does not know.
-type method int
-
+// methods are the HTTP methods in the labels; the last stands for all that the API does not know.
 var methods = [...]string{"GET", "QGET", "HEAD", "PUT", "POST", "DELETE", "other"}
 
-func methodOf(name string) method {
-	switch name {
-	case "GET":
-		return 0
-	case "QGET":
-		return 1
-	case "HEAD":
-		return 2
-	case "PUT":
-		return 3
-	case "POST":
-		return 4
-	case "DELETE":
-		return 5
+// methodOf returns the position of an HTTP method in methods.
+func methodOf(name string) int {
+	if i := slices.Index(methods[:], name); i >= 0 {
+		return i
 	}
-	return method(len(methods) - 1)
+	return len(methods) - 1
 }
 
 // statuses are those of failures that are told apart; the first stands for all others.
