@@ -17,18 +17,19 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/guard/access"
+	"pando/internal/member/leaderless"
 )
 
 // authorizer decides what the caller of a call may do.
 type authorizer struct {
 	*core
 	callers *callers
-	leaders *leaderWatch
+	leaders *leaderless.Watch
 }
 
 // authorizeUnary is the interceptor that authorizes calls.
 func (a *authorizer) authorizeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (answer any, err error) {
-	err = a.leaders.whileLed(ctx, func(ctx context.Context) error {
+	err = a.whileLed(ctx, func(ctx context.Context) error {
 		admission, err := a.admission(ctx, info.FullMethod, request)
 		if err != nil {
 			return err
@@ -53,7 +54,7 @@ func (a *authorizer) authorizeUnary(ctx context.Context, request any, info *grpc
 
 // authorizeStream is the same for streams.
 func (a *authorizer) authorizeStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
-	return a.leaders.whileLed(stream.Context(), func(ctx context.Context) error {
+	return a.whileLed(stream.Context(), func(ctx context.Context) error {
 		admission, err := a.admission(ctx, info.FullMethod, nil)
 		if err != nil {
 			return err

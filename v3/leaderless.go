@@ -6,21 +6,18 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/metadata"
-
-	"pando/internal/member/leaderless"
 )
 
-// leaderWatch serves clients that require a leader, as Kubernetes does for its watches. At a member
-// that is cut off their calls end with an error, and they go to another one. Otherwise a watch would
-// wait there for events that never come.
-type leaderWatch struct{ *leaderless.Watch }
-
 // whileLed makes a call, which ends if it requires a leader and there has been none for Options.Leaderless.
-func (w *leaderWatch) whileLed(ctx context.Context, call func(context.Context) error) error {
+//
+// It serves clients that require a leader, as Kubernetes does for its watches. At a member that is
+// cut off their calls end with an error, and they go to another one. Otherwise a watch would wait
+// there for events that never come.
+func (a *authorizer) whileLed(ctx context.Context, call func(context.Context) error) error {
 	if !slices.Contains(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader) {
 		return call(ctx)
 	}
-	led := w.Led()
+	led := a.leaders.Led()
 	if led.Err() != nil {
 		return rpctypes.ErrGRPCNoLeader
 	}

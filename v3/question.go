@@ -91,12 +91,10 @@ func (rn *renewer) askPrimary(ctx context.Context, leader uint64, q leaseQuestio
 
 // askAboutOne returns the seconds that one lease has left.
 func (rn *renewer) askAboutOne(ctx context.Context, leader uint64, q leaseQuestion) (int64, error) {
-	select {
-	case rn.questions <- struct{}{}:
-		defer func() { <-rn.questions }()
-	case <-ctx.Done():
+	if !wait.Send(ctx, rn.questions, struct{}{}) {
 		return 0, ctx.Err()
 	}
+	defer func() { <-rn.questions }()
 	var answer leaseAnswer
 	err := rn.askPrimary(ctx, leader, q, &answer)
 	return answer.Seconds, err

@@ -54,7 +54,7 @@ func NewServer(m Member, d *Database, o Options) *Server {
 	if details, ok := o.Observer.(DetailObserver); ok {
 		c.details = details
 	}
-	who, leaders := &callers{core: c, secret: rand.Text()}, &leaderWatch{leaderless.New(m.LeaderV3, o.Leaderless)}
+	who, leaders := &callers{core: c, secret: rand.Text()}, leaderless.New(m.LeaderV3, o.Leaderless)
 	writes := &proposer{c, who, v3db.NewPreflight(d, m)}
 	s := &Server{
 		service:  service{c, who, &authorizer{c, who, leaders}, writes},
