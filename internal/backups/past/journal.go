@@ -132,8 +132,7 @@ func (j *journal) close() error {
 // next one.
 func (j *journal) from(index uint64) iter.Seq[item] {
 	return func(yield func(item) bool) {
-		all := j.files()
-		for _, f := range all[max(0, lastUpTo(all, index)):] {
+		for _, f := range filesFrom(j.files(), index) {
 			for it := range j.read(f) {
 				if !yield(it) {
 					return

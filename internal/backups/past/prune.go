@@ -45,8 +45,7 @@ func (r *pruner) prune(p *Past) (left bool) {
 		r.horizon, r.looked = lower.raftIndex, time.Now()
 	}
 	room := p.room(s, sizeOf(kept)+sizeOf(milestones)+sizeOf(records))
-	bases := s.bases()
-	bases = bases[max(0, lastUpTo(bases, r.horizon)):]
+	bases := filesFrom(s.bases(), r.horizon)
 	var needed []file
 	for i, base := range bases {
 		files := slices.DeleteFunc(s.from(base, p.retired), live)

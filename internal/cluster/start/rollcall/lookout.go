@@ -87,10 +87,8 @@ func (l *Lookout) Listen(ctx context.Context, limit time.Duration) {
 	if ctx.Err() != nil { // Run may still be receiving, but this server will not serve
 		return
 	}
-	select {
-	case l.listened <- struct{}{}:
+	if wait.Send(ctx, l.listened, struct{}{}) {
 		l.start.Mark.Serving()
-	case <-ctx.Done():
 	}
 }
 
