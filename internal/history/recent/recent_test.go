@@ -175,6 +175,7 @@ func TestHungDiskBlocksNobody(t *testing.T) {
 				log, list := start(t, fsystest.Hook(fsys.OS, func(c fsystest.Call) error {
 					if name == "open" || c.Grows {
 						<-t.Context().Done()
+						return syscall.EIO // a late call would create the file while its directory is removed
 					}
 					return nil
 				}), filepath.Join(t.TempDir(), "warnings"))
