@@ -79,6 +79,11 @@ type Config struct {
 	// IsFence, if it is not nil, reports whether an entry overtakes conditional proposals: see
 	// Node.AsOf. It depends on nothing but data, and is called for every entry.
 	IsFence func(data []byte) bool
+	// Claims is optional, and needs Fence. It returns the subjects that an entry claims, and the
+	// subject to whose claims it yields, or 0 (see claims.go). It depends on nothing but data.
+	Claims func(data []byte) (claimed []uint64, yieldsTo uint64)
+	// Fence is a command that changes nothing, and that every member counts as a fence.
+	Fence []byte
 
 	// Roster is optional, and answers the node's questions about members.
 	Roster Roster

@@ -123,9 +123,11 @@ func (f *fences) sift(ps []*proposal) (kept []*proposal, afterFence int) {
 	return kept, afterFence
 }
 
-// note records a fence that has just been appended, with so many entries after it.
+// note records the last fence of a batch that has just been appended. after is what sift returned.
 func (f *fences) note(after int) {
-	f.own, f.ownTerm = f.appended-uint64(after), f.term
+	if after >= 0 {
+		f.own, f.ownTerm = f.appended-uint64(after), f.term
+	}
 }
 
 // pass ends the proposals that a published fence has overtaken on their way to the log.

@@ -19,6 +19,7 @@ import (
 func startFenced(t *testing.T, level int) *cluster {
 	c := startTuned(t, func(_ uint64, cfg *Config) {
 		cfg.IsFence = func(data []byte) bool { return bytes.HasPrefix(data[8:], []byte("fence")) }
+		cfg.Claims, cfg.Fence = claimsInText, command(0, "fence of the leader")
 	})
 	for _, r := range c.rigs {
 		r.sm.levels.Store(&Levels{1: level, 2: level, 3: level})

@@ -57,7 +57,8 @@ func (l *loop) stepBatch(ps []*proposal) {
 		p.stamp = l.term
 		p.proposed.set(now)
 	}
-	kept, afterFence := l.fences.sift(ps)
+	screened, claimed := l.claims.screen(ps)
+	kept, afterFence := l.fences.sift(screened)
 	if len(kept) == 0 {
 		return
 	}
@@ -71,9 +72,10 @@ func (l *loop) stepBatch(ps []*proposal) {
 		l.n.queue.putBack(ps) // too much uncommitted, or leadership is moving: later
 	case err != nil:
 		l.n.fail(err)
-	case afterFence >= 0:
+	case afterFence >= 0 || len(claimed) > 0:
 		l.handleReadies() // the library tells the indexes in no other way
 		l.fences.note(afterFence)
+		l.claims.note(claimed)
 	}
 }
 
