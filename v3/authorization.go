@@ -27,8 +27,21 @@ type authorizer struct {
 	leaders *leaderless.Watch
 }
 
+// errStartOver says that a call is still allowed, but needs another entry than the one that was made
+// for it. That entry is not in the log.
+var errStartOver = status.Error(codes.Unavailable, access.ErrOutdated.Error())
+
 // authorizeUnary is the interceptor that authorizes calls.
-func (a *authorizer) authorizeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (answer any, err error) {
+func (a *authorizer) authorizeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
+	for {
+		answer, err := a.tryUnary(ctx, request, info, method)
+		if !errors.Is(err, errStartOver) {
+			return answer, err
+		}
+	}
+}
+
+func (a *authorizer) tryUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (answer any, err error) {
 	err = a.whileLed(ctx, func(ctx context.Context) error {
 		admission, err := a.admission(ctx, info.FullMethod, request)
 		if err != nil {
@@ -81,7 +94,10 @@ func (a *authorizer) admission(ctx context.Context, method string, request any) 
 	at := a.options.Guard.Index()
 	authorized, err := a.authorized(ctx, method, request)
 	return &access.Admission{Context: authorized, At: at, Decide: func() error {
-		_, err := a.authorized(ctx, method, request)
+		again, err := a.authorized(ctx, method, request)
+		if err == nil && contestsLease(again) != contestsLease(authorized) {
+			return errStartOver
+		}
 		return err
 	}}, err
 }
@@ -146,7 +162,7 @@ func (a *authorizer) authorizeOnce(ctx context.Context, method string, request a
 	case need == access.RootV2:
 		return ctx, a.allowRootV2(ctx)
 	case need == access.Anybody:
-		return ctx, a.guardShares(ctx, request)
+		return a.authorizeAnybody(ctx, request)
 	default:
 		return a.authorizeUser(ctx, ruleFor(need, method, request))
 	}

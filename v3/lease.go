@@ -10,6 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/lease"
+
+	"pando/internal/guard/access"
 )
 
 type leaseServer struct {
@@ -34,8 +36,10 @@ func (l *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 		return nil, asStatus(err)
 	}
 	// The call was authorized before the member caught up, when the lease may have had fewer keys.
-	if err := l.authorizer.guardShares(ctx, r); err != nil {
-		return nil, err
+	if contestsLease(ctx) {
+		if err := l.options.Guard.Renew(access.AdmissionOf(ctx)); err != nil {
+			return nil, err
+		}
 	}
 	return propose[*pb.LeaseRevokeResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseRevoke: r})
 }

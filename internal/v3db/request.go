@@ -41,15 +41,21 @@ func callerOf(r *pb.InternalRaftRequest) *auth.AuthInfo {
 }
 
 // Puts returns the puts of a log entry. Of a transaction it has those of both branches.
-func Puts(data []byte) (puts []*pb.PutRequest) {
-	if r, err := Decode(data); err == nil { // what cannot be decoded was not applied
-		anyOp(asTxn(r), func(op *pb.RequestOp) bool {
-			if put := op.GetRequestPut(); put != nil {
-				puts = append(puts, put)
-			}
-			return false
-		})
+func Puts(data []byte) []*pb.PutRequest {
+	r, err := Decode(data)
+	if err != nil {
+		return nil // the entry was not applied
 	}
+	return putsOf(r)
+}
+
+func putsOf(r *pb.InternalRaftRequest) (puts []*pb.PutRequest) {
+	anyOp(asTxn(r), func(op *pb.RequestOp) bool {
+		if put := op.GetRequestPut(); put != nil {
+			puts = append(puts, put)
+		}
+		return false
+	})
 	return puts
 }
 

@@ -28,6 +28,9 @@ func TestChangesRules(t *testing.T) {
 			}
 		}
 	}
+	if !ChangesRules(EmptyFence()) {
+		t.Error("the empty fence is no fence")
+	}
 	for r, want := range map[*pb.InternalRaftRequest]bool{
 		{AuthEnable: &pb.AuthEnableRequest{}}:                 true,
 		{AuthUserRevokeRole: &pb.AuthUserRevokeRoleRequest{}}: true,

@@ -1,0 +1,106 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"pando/test/harness/cluster"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+func TestRevocationRacesWithASharedKey(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	g.protect("v2")
+	raceRevocations(g, g)
+}
+
+func TestRevocationRacesWithAnotherMember(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	members := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--bcrypt-cost=4"}})
+	lead := members.AwaitLeader()
+	g, others := at(t, lead), members.Without(lead)
+	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	g.protect("v2")
+	a, b := at(t, others[0]), at(t, others[1])
+	a.want(200, root2, "GET /v2/keys/?quorum=true")
+	b.want(200, root2, "GET /v2/keys/?quorum=true")
+	raceRevocations(g, a)
+	raceRevocations(a, g)
+	raceRevocations(a, b)
+}
+
+// raceRevocations has root attach a lease's first shared key while a stranger revokes the lease.
+// Exactly one of the two has to succeed.
+func raceRevocations(writer, revoker *rig) {
+	root, anybody := writer.v3(root2), revoker.v3(stranger)
+	for i := range 60 {
+		lease, err := root.Grant(writer.ctx, 6000)
+		writer.ok(nil, err)
+		var written, revoked error
+		var wg sync.WaitGroup
+		wg.Go(func() { _, revoked = anybody.Revoke(writer.ctx, lease.ID) })
+		if key := fmt.Sprint("/shut/s/", lease.ID); i%2 == 0 {
+			_, written = root.Put(writer.ctx, key, "v", clientv3.WithLease(lease.ID))
+		} else {
+			_, written = root.Txn(writer.ctx).Then(clientv3.OpPut(key, "v", clientv3.WithLease(lease.ID))).Commit()
+		}
+		wg.Wait()
+		rootWon := written == nil && status.Code(revoked) == codes.PermissionDenied
+		strangerWon := revoked == nil && errors.Is(written, rpctypes.ErrLeaseNotFound)
+		if !rootWon && !strangerWon {
+			writer.t.Fatalf("try %d: the write ended with %v, and the revocation with %v", i, written, revoked)
+		}
+	}
+}
+
+// The guard must not hold up a session that ends while its own workers, and root's, still write.
+func TestRevocationAmidLeasedWrites(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	g.protect("v2")
+	root := g.v3(root2)
+	kept, err := root.Grant(g.ctx, 6000)
+	g.ok(nil, err)
+
+	busy, stop := context.WithCancel(g.ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer stop()
+	writeWhileItLasts := func(c *clientv3.Client, key string, lease clientv3.LeaseID) {
+		for range 4 {
+			wg.Go(func() {
+				var err error
+				for err == nil {
+					_, err = c.Put(busy, key, "v", clientv3.WithLease(lease))
+				}
+				if busy.Err() == nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+					t.Errorf("%s: %v", key, err)
+				}
+			})
+		}
+	}
+	writeWhileItLasts(root, "/shut/s/kept", kept.ID)
+	for key, c := range map[string]*clientv3.Client{"/shut/s/own": root, "/open/own": g.v3(stranger)} {
+		for range 10 {
+			lease, err := c.Grant(g.ctx, 6000)
+			g.ok(nil, err)
+			writeWhileItLasts(c, key, lease.ID)
+			g.ok(c.Revoke(g.ctx, lease.ID))
+		}
+	}
+	g.want(200, root2, "GET /v2/keys/shut/s/kept")
+	g.want(404, root2, "GET /v2/keys/shut/s/own")
+}
