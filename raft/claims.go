@@ -48,7 +48,7 @@ func (c *claims) needsFence(p *proposal, subject uint64, claimedInBatch []uint64
 	if subject == 0 || p.asOf == 0 {
 		return false
 	}
-	if p.asOf < c.fences.last() {
+	if p.asOf < c.fences.lastOwn() {
 		return false // that fence ends the proposal
 	}
 	return p.asOf < max(c.since, c.last[subject]) || slices.Contains(claimedInBatch, subject)

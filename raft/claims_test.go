@@ -53,6 +53,9 @@ func TestOnlyARaceWithAClaimCostsAFence(t *testing.T) {
 				must(t, r.proposeAsOf(r.node.Status().Applied, test.proposal))
 				want = slices.Insert(want, 2, "fence of the leader")
 			}
+			if at := r.node.LastFence(); at > decided {
+				t.Errorf("%s: readers are told of a change of the rules at %d", test.name, at)
+			}
 			if got := r.sm.texts(); !slices.Equal(got, want) {
 				t.Errorf("%s: the log has %q, want %q", test.name, got, want)
 			}

@@ -37,7 +37,8 @@ type fences struct {
 }
 
 // LastFence is the index of the last fence or snapshot. It is set before that is applied, so it is
-// never behind the state that a caller has seen. Any goroutine may call it.
+// never behind the state that a caller has seen. Config.Fence does not count, because it changes
+// nothing. Any goroutine may call LastFence.
 func (n *Node) LastFence() uint64 { return n.fence.Load() }
 
 // Conditional proposes what was decided by the state at an index. Its methods are those of Node, and
@@ -74,11 +75,14 @@ func overtaken(asOf, fence uint64) bool { return asOf != 0 && asOf < fence }
 func (c *Config) isFence(data []byte) bool { return c.IsFence != nil && c.IsFence(data) }
 
 // last is the last fence in the log of a leader that has applied an entry of its term.
-func (f *fences) last() uint64 {
+func (f *fences) last() uint64 { return max(f.published, f.lastOwn()) }
+
+// lastOwn is the last fence that this leader has appended in its term, or 0.
+func (f *fences) lastOwn() uint64 {
 	if f.ownTerm != f.term {
-		return f.published
+		return 0
 	}
-	return max(f.published, f.own)
+	return f.own
 }
 
 // refuseOvertaken ends a proposal of this member that a known fence has overtaken in the queue.
@@ -99,10 +103,7 @@ func (f *fences) awaitsOwnTerm(ps []*proposal) bool {
 // sift returns the proposals of a batch that this leader appends, and how many of them follow the
 // last fence among them. That is -1 if there is none.
 func (f *fences) sift(ps []*proposal) (kept []*proposal, afterFence int) {
-	known := uint64(0)
-	if f.ownTerm == f.term {
-		known = f.own
-	}
+	known := f.lastOwn()
 	kept, afterFence = ps[:0], -1
 	for i, p := range ps {
 		p.checked = p.asOf != 0
