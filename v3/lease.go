@@ -22,12 +22,13 @@ type leaseServer struct {
 
 // LeaseGrant implements pb.LeaseServer, as the other methods do.
 func (l *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-	for r.ID == 0 {
-		r.ID = int64(l.member.NextID() & math.MaxInt64)
+	// The entry carries the minimum, so that members with other settings grant the same. The request
+	// stays as it is, because it may be authorized again.
+	grant := &pb.LeaseGrantRequest{ID: r.ID, TTL: max(r.TTL, l.options.shortestLease())}
+	for grant.ID == 0 {
+		grant.ID = int64(l.member.NextID() & math.MaxInt64)
 	}
-	// The entry carries the minimum, so that members with other settings grant the same.
-	r.TTL = max(r.TTL, l.options.shortestLease())
-	return propose[*pb.LeaseGrantResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseGrant: r})
+	return propose[*pb.LeaseGrantResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseGrant: grant})
 }
 
 // LeaseRevoke ends a lease and deletes its keys.
@@ -35,7 +36,8 @@ func (l *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 	if err := l.open(ctx); err != nil {
 		return nil, asStatus(err)
 	}
-	// The call was authorized before the member caught up, when the lease may have had fewer keys.
+	// The call was authorized before the member caught up, when the lease may have had fewer keys. The
+	// leader would notice too, but its fence would hold up other writes.
 	if contestsLease(ctx) {
 		if err := l.options.Guard.Renew(access.AdmissionOf(ctx)); err != nil {
 			return nil, err

@@ -88,35 +88,21 @@ func (a *authorizer) allowRootV2(ctx context.Context) (err error) {
 // guardShares refuses a message about shared keys that only v2's passwords protect, unless the
 // caller is v2's root.
 func (a *authorizer) guardShares(ctx context.Context, message any) error {
-	_, err := a.authorizeAnybody(ctx, message)
-	return err
+	if a.needsRootV2(a.options.Guard.Now(), message) {
+		return a.allowRootV2(ctx)
+	}
+	return nil
 }
 
-// authorizeAnybody is guardShares, and also returns the context for the method.
-func (a *authorizer) authorizeAnybody(ctx context.Context, message any) (context.Context, error) {
-	now := a.options.Guard.Now()
+func (a *authorizer) needsRootV2(now access.State, message any) bool {
 	if now.Need(access.V3, access.Shared) != access.RootV2 {
-		return ctx, nil
+		return false
 	}
-	shared := len(now.Shares) > 0 && now.ReachedBy(message, a.db.Lessor().Keys)
-	contests := shared && changesKeys(message)
-	if _, revokes := message.(*pb.LeaseRevokeRequest); revokes {
-		contests = !shared && len(now.Shares) > 0
+	if now.Removed.ReadBy(message) {
+		return true
 	}
-	if contests {
-		ctx = context.WithValue(ctx, contestsKey{}, true)
-	}
-	if shared || now.Removed.ReadBy(message) {
-		return ctx, a.allowRootV2(ctx)
-	}
-	return ctx, nil
+	return len(now.Shares) > 0 && now.ReachedBy(message, a.db.Lessor().Keys)
 }
-
-type contestsKey struct{}
-
-// contestsLease reports whether a call was authorized as one side of a race that the leader has to
-// decide. Anybody may revoke a lease without shared keys, while v2's root may attach such a key.
-func contestsLease(ctx context.Context) bool { return ctx.Value(contestsKey{}) != nil }
 
 // watchPermit says by which state, and as whom, a watch was last authorized.
 type watchPermit struct {

@@ -1,9 +1,12 @@
 package access
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 
@@ -12,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"pando/internal/member/machine"
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -62,6 +66,60 @@ func raceRevocations(writer, revoker *rig) {
 		if !rootWon && !strangerWon {
 			writer.t.Fatalf("try %d: the write ended with %v, and the revocation with %v", i, written, revoked)
 		}
+	}
+}
+
+func TestStrangerCannotReplaceAnAssignedLease(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	anybody := g.v3(stranger)
+	grant := func(id clientv3.LeaseID) string { return fmt.Sprintf(`POST /v3/lease/grant {"ID":%d,"TTL":600}`, id) }
+	replace := func(status int, login string) clientv3.LeaseID {
+		lease, err := anybody.Grant(g.ctx, 6000)
+		g.ok(nil, err)
+		g.ok(anybody.Revoke(g.ctx, lease.ID))
+		g.want(status, login, grant(lease.ID))
+		return lease.ID
+	}
+	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	replace(200, stranger)
+	g.protect("v2")
+	replace(200, root2)
+	assigned := replace(403, stranger)
+	g.want(200, stranger, grant(assigned^1<<62))
+}
+
+// A root that gives up on a shared lock ends its session, while its tries with that lease still fail.
+func TestRootRevokesAmidFailingTransactions(t *testing.T) {
+	t.Parallel()
+	g := start(t, server.Options{})
+	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	g.protect("v2")
+	root := g.v3(root2)
+	const key = "/shut/s/lock"
+	for range 40 {
+		lease, err := root.Grant(g.ctx, 6000)
+		g.ok(nil, err)
+		var wg sync.WaitGroup
+		for range 8 {
+			wg.Go(func() {
+				try := root.Txn(g.ctx).If(clientv3.Compare(clientv3.Version(key), "=", 7))
+				if _, err := try.Then(clientv3.OpPut(key, "", clientv3.WithLease(lease.ID))).Commit(); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		_, err = root.Revoke(g.ctx, lease.ID)
+		wg.Wait()
+		g.ok(nil, err)
+	}
+	g.ok(nil, g.Stop())
+	segments, err := filepath.Glob(filepath.Join(g.Dir, "member", "wal", "*.wal"))
+	g.ok(nil, err)
+	log, err := os.ReadFile(segments[0])
+	g.ok(nil, err)
+	if fences := bytes.Count(log, machine.EmptyFence()); fences > 0 {
+		t.Errorf("the leader held up all writes with %d fences", fences)
 	}
 }
 
