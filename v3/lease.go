@@ -22,13 +22,12 @@ type leaseServer struct {
 
 // LeaseGrant implements pb.LeaseServer, as the other methods do.
 func (l *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-	// The entry carries the minimum, so that members with other settings grant the same. The request
-	// stays as it is, because it may be authorized again.
-	grant := &pb.LeaseGrantRequest{ID: r.ID, TTL: max(r.TTL, l.options.shortestLease())}
-	for grant.ID == 0 {
-		grant.ID = int64(l.member.NextID() & math.MaxInt64)
+	for r.ID == 0 {
+		r.ID = int64(l.member.NextID() & math.MaxInt64)
 	}
-	return propose[*pb.LeaseGrantResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseGrant: grant})
+	// The entry carries the minimum, so that members with other settings grant the same.
+	r.TTL = max(r.TTL, l.options.shortestLease())
+	return propose[*pb.LeaseGrantResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseGrant: r})
 }
 
 // LeaseRevoke ends a lease and deletes its keys.

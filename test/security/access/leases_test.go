@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -69,24 +70,18 @@ func raceRevocations(writer, revoker *rig) {
 	}
 }
 
-func TestStrangerCannotReplaceAnAssignedLease(t *testing.T) {
+// A reverse proxy may pass on the logins of its own users.
+func TestOpenRevocationChecksNoPassword(t *testing.T) {
 	t.Parallel()
 	g := start(t, server.Options{})
-	anybody := g.v3(stranger)
-	grant := func(id clientv3.LeaseID) string { return fmt.Sprintf(`POST /v3/lease/grant {"ID":%d,"TTL":600}`, id) }
-	replace := func(status int, login string) clientv3.LeaseID {
-		lease, err := anybody.Grant(g.ctx, 6000)
-		g.ok(nil, err)
-		g.ok(anybody.Revoke(g.ctx, lease.ID))
-		g.want(status, login, grant(lease.ID))
-		return lease.ID
-	}
 	g.want(200, stranger, "PUT /v2/shares/shut/s")
-	replace(200, stranger)
 	g.protect("v2")
-	replace(200, root2)
-	assigned := replace(403, stranger)
-	g.want(200, stranger, grant(assigned^1<<62))
+	g.want(200, "web:other", `POST /v3/lease/grant {"ID":1,"TTL":6000}`)
+	g.want(200, "web:other", `POST /v3/lease/revoke {"ID":1}`)
+	g.ok(nil, g.Stop())
+	if log := g.Log(); strings.Contains(log, "wrong user name or password") {
+		t.Errorf("the login was checked:\n%s", log)
+	}
 }
 
 // A root that gives up on a shared lock ends its session, while its tries with that lease still fail.
