@@ -38,6 +38,7 @@ func (a *authorizer) authorizeUnary(ctx context.Context, request any, info *grpc
 		if !errors.Is(err, errStartOver) {
 			return answer, err
 		}
+		ctx = overtaken(ctx)
 	}
 }
 
@@ -93,13 +94,19 @@ func (a *authorizer) admission(ctx context.Context, method string, request any) 
 	}
 	at := a.options.Guard.Index()
 	authorized, err := a.authorized(ctx, method, request)
-	return &access.Admission{Context: authorized, At: at, Decide: func() error {
+	admission := &access.Admission{Context: authorized, At: at}
+	admission.Decide = func() error {
+		ctx := ctx
+		if admission.Proposed {
+			ctx = overtaken(ctx)
+		}
 		again, err := a.authorized(ctx, method, request)
 		if err == nil && contestsLease(again) != contestsLease(authorized) {
 			return errStartOver
 		}
 		return err
-	}}, err
+	}
+	return admission, err
 }
 
 // awaitState waits until the member knows whether there are passwords. It refuses calls for keys

@@ -11,7 +11,15 @@ import (
 // While only v2 has passwords, anybody may revoke a lease until v2's root attaches a shared key to it.
 // Only the leader knows which of two such requests comes first, so their entries are marked for it.
 
-type contestKey struct{}
+type (
+	contestKey   struct{}
+	overtakenKey struct{}
+)
+
+// overtaken returns the context of a call that has to be decided again.
+func overtaken(ctx context.Context) context.Context {
+	return context.WithValue(ctx, overtakenKey{}, true)
+}
 
 // contestsLease reports whether a call was authorized as one side of that race: as root's write to a
 // share, or as a stranger's revocation. See v3db.MarkContested.
@@ -27,7 +35,9 @@ func (a *authorizer) authorizeAnybody(ctx context.Context, request any) (context
 	case a.needsRootV2(now, request):
 		contests, err = !revokes && changesKeys(request), a.allowRootV2(ctx)
 	case revokes && onlyV2GuardsShares(now):
-		contests = !a.isKnownRootV2(ctx)
+		// Root must not starve behind its own writes. A password is slow to check, so root passes for a
+		// stranger until it has lost a race.
+		contests = ctx.Value(overtakenKey{}) == nil || a.allowRootV2(ctx) != nil
 	}
 	if contests {
 		ctx = context.WithValue(ctx, contestKey{}, true)

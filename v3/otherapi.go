@@ -59,15 +59,10 @@ func (a *authorizer) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest)
 }
 
 // allowRootV2 refuses a caller that is not v2's root.
-func (a *authorizer) allowRootV2(ctx context.Context) error { return a.checkRootV2(ctx, false) }
-
-// isKnownRootV2 reports whether the caller is v2's root, as far as that is known without bcrypt.
-func (a *authorizer) isKnownRootV2(ctx context.Context) bool { return a.checkRootV2(ctx, true) == nil }
-
-func (a *authorizer) checkRootV2(ctx context.Context, noWait bool) (err error) {
+func (a *authorizer) allowRootV2(ctx context.Context) (err error) {
 	token := TokenOf(ctx)
 	if encoded, basic := strings.CutPrefix(token, basicPrefix); basic || token == "" {
-		who := v2auth.Credentials{Anonymous: !basic, Certified: a.callers.certified(ctx), From: from(ctx), NoWait: noWait}
+		who := v2auth.Credentials{Anonymous: !basic, Certified: a.callers.certified(ctx), From: from(ctx)}
 		pair, malformed := base64.StdEncoding.DecodeString(encoded)
 		who.User, who.Password, _ = strings.Cut(string(pair), ":")
 		who.Malformed = malformed != nil

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -91,30 +92,35 @@ func TestRootRevokesAmidFailingTransactions(t *testing.T) {
 	g.want(200, stranger, "PUT /v2/shares/shut/s")
 	g.protect("v2")
 	root := g.v3(root2)
-	const key = "/shut/s/lock"
-	for range 40 {
+	const key, revocations = "/shut/s/lock", 40
+	never := clientv3.Compare(clientv3.Version(key), "=", 7)
+	for range revocations {
 		lease, err := root.Grant(g.ctx, 6000)
 		g.ok(nil, err)
+		var revoked atomic.Bool
 		var wg sync.WaitGroup
-		for range 8 {
+		for range 16 {
 			wg.Go(func() {
-				try := root.Txn(g.ctx).If(clientv3.Compare(clientv3.Version(key), "=", 7))
-				if _, err := try.Then(clientv3.OpPut(key, "", clientv3.WithLease(lease.ID))).Commit(); err != nil {
-					t.Error(err)
+				for !revoked.Load() {
+					take := clientv3.OpPut(key, "", clientv3.WithLease(lease.ID))
+					if _, err := root.Txn(g.ctx).If(never).Then(take).Commit(); err != nil {
+						t.Error(err)
+						return
+					}
 				}
 			})
 		}
-		_, err = root.Revoke(g.ctx, lease.ID)
+		g.want(200, root2, fmt.Sprintf(`POST /v3/lease/revoke {"ID":%d}`, lease.ID))
+		revoked.Store(true)
 		wg.Wait()
-		g.ok(nil, err)
 	}
 	g.ok(nil, g.Stop())
 	segments, err := filepath.Glob(filepath.Join(g.Dir, "member", "wal", "*.wal"))
 	g.ok(nil, err)
 	log, err := os.ReadFile(segments[0])
 	g.ok(nil, err)
-	if fences := bytes.Count(log, machine.EmptyFence()); fences > 0 {
-		t.Errorf("the leader held up all writes with %d fences", fences)
+	if fences := bytes.Count(log, machine.EmptyFence()); fences > revocations {
+		t.Errorf("the leader held up all writes with %d fences, more than one for each revocation", fences)
 	}
 }
 
