@@ -166,16 +166,19 @@ func TestPausedLeaderHandsOver(t *testing.T) {
 	full.Args = []string{log}
 	c.StartAll()
 	client, own := content.Connect(t, cluster.Endpoints(others)...), content.Connect(t, full.Endpoint)
+	// A commit copies the last few values into adjacent pages. With values of 1 MiB it may find no
+	// such pages, and the member then pauses in the middle of that commit, which another test covers.
+	const valueBytes = 256 << 10
 	put := func(through *clientv3.Client) {
 		server.Eventually(t, "a put", func() error {
-			_, err := through.Put(t.Context(), "k", strings.Repeat("x", 1<<20))
+			_, err := through.Put(t.Context(), "k", strings.Repeat("x", valueBytes))
 			return err
 		})
 	}
 	put(own)
 	c.MoveLeader(full)
 	filler := server.FillDisk(t, dir)
-	for range 30 {
+	for range (30 << 20) / valueBytes {
 		put(client)
 	}
 	full.AwaitLog("paused until there is room")
