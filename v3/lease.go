@@ -35,8 +35,8 @@ func (l *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 	if err := l.open(ctx); err != nil {
 		return nil, asStatus(err)
 	}
-	// The call was authorized before the member caught up, when the lease may have had fewer keys. The
-	// leader would notice too, but its fence would hold up other writes.
+	// Authorize the call again now that the member has caught up, because the lease may have gained a
+	// shared key. The leader would notice that key too, but its fence would hold up other writes.
 	if contestsLease(ctx) {
 		if err := l.options.Guard.Renew(access.AdmissionOf(ctx)); err != nil {
 			return nil, err

@@ -16,13 +16,14 @@ type (
 	overtakenKey struct{}
 )
 
-// overtaken returns the context of a call that has to be decided again.
+// overtaken marks the context of a call whose first decision is out of date. Only such a revocation
+// has its login checked although the lease has no shared key.
 func overtaken(ctx context.Context) context.Context {
 	return context.WithValue(ctx, overtakenKey{}, true)
 }
 
 // contestsLease reports whether a call was authorized as one side of that race: as root's write to a
-// share, or as a stranger's revocation. See v3db.MarkContested.
+// share, or as a revocation that was allowed without root's login. See v3db.MarkContested.
 func contestsLease(ctx context.Context) bool { return ctx.Value(contestKey{}) != nil }
 
 // authorizeAnybody is guardShares for a new call, and returns the context for the method.

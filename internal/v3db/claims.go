@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// contested stands in a header in place of the revision of the users. No program reads that
-// revision while v3 has no passwords, so every release applies a marked entry as any other.
+// contested marks an entry, as the value of its header's AuthRevision. No program reads that
+// field while v3 has no passwords, so every release applies a marked entry as any other.
 const contested = math.MaxUint64
 
 // contestedEnd is how a marked entry ends, because the header is encoded last.

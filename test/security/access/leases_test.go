@@ -23,11 +23,17 @@ import (
 	"pando/test/harness/server"
 )
 
-func TestRevocationRacesWithASharedKey(t *testing.T) {
-	t.Parallel()
+// startSharing starts a server that shares /shut/s, and has passwords only in v2.
+func startSharing(t *testing.T) *rig {
 	g := start(t, server.Options{})
 	g.want(200, stranger, "PUT /v2/shares/shut/s")
 	g.protect("v2")
+	return g
+}
+
+func TestRevocationRacesWithASharedKey(t *testing.T) {
+	t.Parallel()
+	g := startSharing(t)
 	raceRevocations(g, g)
 }
 
@@ -71,12 +77,11 @@ func raceRevocations(writer, revoker *rig) {
 	}
 }
 
-// A reverse proxy may pass on the logins of its own users.
+// A revocation that anybody may make checks no password, because a reverse proxy may pass on the
+// logins of its own users.
 func TestOpenRevocationChecksNoPassword(t *testing.T) {
 	t.Parallel()
-	g := start(t, server.Options{})
-	g.want(200, stranger, "PUT /v2/shares/shut/s")
-	g.protect("v2")
+	g := startSharing(t)
 	g.want(200, "web:other", `POST /v3/lease/grant {"ID":1,"TTL":6000}`)
 	g.want(200, "web:other", `POST /v3/lease/revoke {"ID":1}`)
 	g.ok(nil, g.Stop())
@@ -88,9 +93,7 @@ func TestOpenRevocationChecksNoPassword(t *testing.T) {
 // A root that gives up on a shared lock ends its session, while its tries with that lease still fail.
 func TestRootRevokesAmidFailingTransactions(t *testing.T) {
 	t.Parallel()
-	g := start(t, server.Options{})
-	g.want(200, stranger, "PUT /v2/shares/shut/s")
-	g.protect("v2")
+	g := startSharing(t)
 	root := g.v3(root2)
 	const key, revocations = "/shut/s/lock", 40
 	never := clientv3.Compare(clientv3.Version(key), "=", 7)
@@ -127,9 +130,7 @@ func TestRootRevokesAmidFailingTransactions(t *testing.T) {
 // The guard must not hold up a session that ends while its own workers, and root's, still write.
 func TestRevocationAmidLeasedWrites(t *testing.T) {
 	t.Parallel()
-	g := start(t, server.Options{})
-	g.want(200, stranger, "PUT /v2/shares/shut/s")
-	g.protect("v2")
+	g := startSharing(t)
 	root := g.v3(root2)
 	kept, err := root.Grant(g.ctx, 6000)
 	g.ok(nil, err)
