@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"math"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -22,12 +21,13 @@ type leaseServer struct {
 
 // LeaseGrant implements pb.LeaseServer, as the other methods do.
 func (l *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-	for r.ID == 0 {
-		r.ID = int64(l.member.NextID() & math.MaxInt64)
+	// The entry carries the minimum, so that members with other settings grant the same. The request
+	// stays as it came, because it may be authorized again.
+	grant := &pb.LeaseGrantRequest{ID: r.ID, TTL: max(r.TTL, l.options.shortestLease())}
+	if grant.ID == 0 {
+		grant.ID = l.newLeaseID(ctx)
 	}
-	// The entry carries the minimum, so that members with other settings grant the same.
-	r.TTL = max(r.TTL, l.options.shortestLease())
-	return propose[*pb.LeaseGrantResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseGrant: r})
+	return propose[*pb.LeaseGrantResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseGrant: grant})
 }
 
 // LeaseRevoke ends a lease and deletes its keys.

@@ -1,0 +1,95 @@
+package access
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/certs"
+	"pando/test/harness/server"
+)
+
+// grantID asks for a lease with a chosen ID, which etcd's client has no method for.
+func (g *rig) grantID(c *clientv3.Client, id clientv3.LeaseID) error {
+	_, err := clientv3.RetryLeaseClient(c).LeaseGrant(g.ctx, &pb.LeaseGrantRequest{ID: int64(id), TTL: 600})
+	return err
+}
+
+func (g *rig) grant(c *clientv3.Client) clientv3.LeaseID {
+	g.t.Helper()
+	lease, err := c.Grant(g.ctx, 6000)
+	g.ok(nil, err)
+	return lease.ID
+}
+
+// wantIrreplaceable checks that only root can grant the ID of a lease again, after anybody has revoked it.
+func (g *rig) wantIrreplaceable(id clientv3.LeaseID, root, other *clientv3.Client) {
+	g.t.Helper()
+	g.ok(other.Revoke(g.ctx, id))
+	if err := g.grantID(other, id); !isDenial(err) || !strings.Contains(err.Error(), "lease ID is reserved") {
+		g.t.Errorf("a stranger's grant of root's ID ended with %v", err)
+	}
+	if _, err := root.Put(g.ctx, "/shut/s/k", "v", clientv3.WithLease(id)); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		g.t.Errorf("root's write with the revoked lease ended with %v", err)
+	}
+	g.ok(nil, g.grantID(root, id))
+}
+
+func TestStrangerCannotReplaceRootsLease(t *testing.T) {
+	t.Parallel()
+	g := startSharing(t)
+	root, anybody := g.v3(root2), g.v3(stranger)
+	var byPassword clientv3.LeaseID
+	_, answer, _ := strings.Cut(g.want(200, root2, `POST /v3/lease/grant {"TTL":6000}`), `"ID":"`)
+	g.ok(fmt.Sscanf(answer, "%d", &byPassword))
+	for _, id := range []clientv3.LeaseID{byPassword, g.grant(root)} {
+		g.wantIrreplaceable(id, root, anybody)
+	}
+	for _, login := range []string{stranger, ann2, "root:wrong"} {
+		g.want(403, login, fmt.Sprintf(`POST /v3/lease/grant {"ID":%d,"TTL":1}`, byPassword))
+	}
+}
+
+func TestOnlyRootsCertificateReservesALeaseID(t *testing.T) {
+	t.Parallel()
+	ca := certs.NewAuthority(t, "ca")
+	g := start(t, server.Options{TLS: ca.Client(ca.Sign(t, certs.Leaf{Name: "root"}))},
+		append(portFlags(t, ca, ""), "--client-cert-auth")...)
+	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	g.protect("v2")
+	root, ann := g.v3(stranger), g.with(ca.Client(ca.Sign(t, certs.Leaf{Name: "ann"}))).v3(stranger)
+	g.wantIrreplaceable(g.grant(root), root, ann)
+
+	hers := g.grant(ann)
+	g.ok(ann.Revoke(g.ctx, hers))
+	g.ok(nil, g.grantID(ann, hers))
+}
+
+// Clients grant their own ID again, count, use the time or draw lots, and a mirror copies the IDs
+// of another cluster.
+func TestStrangersChooseLeaseIDs(t *testing.T) {
+	t.Parallel()
+	g := startSharing(t)
+	anybody := g.v3(stranger)
+	own := g.grant(anybody)
+	g.ok(anybody.Revoke(g.ctx, own))
+
+	source := startSharing(t)
+	ids := []clientv3.LeaseID{own, source.grant(source.v3(root2)), 1, -1, math.MaxInt64, clientv3.LeaseID(time.Now().UnixNano())}
+	for random := rand.New(rand.NewPCG(1, 1)); len(ids) < 12; {
+		ids = append(ids, clientv3.LeaseID(random.Int64()))
+	}
+	for _, id := range ids {
+		if err := g.grantID(anybody, id); err != nil {
+			t.Errorf("the ID %x: %v", id, err)
+		}
+	}
+}
