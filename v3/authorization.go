@@ -101,7 +101,7 @@ func (a *authorizer) admission(ctx context.Context, method string, request any) 
 			ctx = overtaken(ctx)
 		}
 		again, err := a.authorized(ctx, method, request)
-		if err == nil && contestsLease(again) != contestsLease(authorized) {
+		if err == nil && !needSameEntry(again, authorized) {
 			return errStartOver
 		}
 		return err

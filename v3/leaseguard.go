@@ -2,7 +2,6 @@ package v3
 
 import (
 	"context"
-	"errors"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -23,33 +22,31 @@ func overtaken(ctx context.Context) context.Context {
 	return context.WithValue(ctx, overtakenKey{}, true)
 }
 
-// contestsLease reports whether a call was authorized as one side of that race: as root's grant or
-// write to a share, or as a revocation that was allowed without root's login. See newLeaseID and
-// v3db.MarkContested.
+// contestsLease reports whether a call was authorized as one side of that race: as root's write to a
+// share, or as a revocation that was allowed without root's login. See v3db.MarkContested.
 func contestsLease(ctx context.Context) bool { return ctx.Value(contestKey{}) != nil }
+
+// needSameEntry reports whether two authorizations of a call ask for the same entry in the log.
+func needSameEntry(a, b context.Context) bool {
+	return contestsLease(a) == contestsLease(b) && wantsRootLease(a) == wantsRootLease(b)
+}
 
 // authorizeAnybody is guardShares for a new call, and returns the context for the method.
 func (a *authorizer) authorizeAnybody(ctx context.Context, request any) (context.Context, error) {
 	now := a.options.Guard.Now()
+	if grant, ok := request.(*pb.LeaseGrantRequest); ok && onlyV2GuardsShares(now) {
+		return a.authorizeGrant(ctx, grant.ID)
+	}
 	_, revokes := request.(*pb.LeaseRevokeRequest)
-	_, grants := request.(*pb.LeaseGrantRequest)
 	var contests bool
 	var err error
 	switch {
 	case a.needsRootV2(now, request):
 		contests, err = !revokes && changesKeys(request), a.allowRootV2(ctx)
-	case !onlyV2GuardsShares(now):
-	case revokes:
+	case revokes && onlyV2GuardsShares(now):
 		// Root must not starve behind its own writes. A password is slow to check, so root passes for a
 		// stranger until it has lost a race.
 		contests = ctx.Value(overtakenKey{}) == nil || a.allowRootV2(ctx) != nil
-	case a.choosesRootLease(request):
-		if err = a.allowRootV2(ctx); errors.Is(err, errNeedsRootV2) {
-			err = errRootLeaseID
-		}
-	case grants:
-		// Anybody may be given one of root's IDs, so a token or a password passes without a check.
-		contests = TokenOf(ctx) != "" || a.allowRootV2(ctx) == nil
 	}
 	if contests {
 		ctx = context.WithValue(ctx, contestKey{}, true)

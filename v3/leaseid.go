@@ -2,39 +2,51 @@ package v3
 
 import (
 	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
 
 // A stranger could end root's lease before it has a shared key, and grant its ID again with another
-// TTL. So the leases of v2's root get their IDs from a range in which only root may choose.
-
-// rootLeaseBits is the width of that range. It is one in eight million of all positive IDs.
-const rootLeaseBits = 40
+// TTL. So while only v2 guards the shares, root's leases get IDs that only root may choose. The range
+// is the same in every cluster, so that a restored or mirrored lease stays protected. It lies far from
+// counters and timestamps, and holds one in eight million of the positive IDs.
+const (
+	firstRootLease = 0x7007a2_00000_00000
+	lastRootLease  = 0x7007a2_fffff_fffff
+)
 
 var errRootLeaseID = status.Error(codes.PermissionDenied,
-	"etcdserver: permission denied: this lease ID is reserved for the root of the v2 API; log in as that root, or use the ID 0 to get a new one")
+	"etcdserver: permission denied: this lease ID is reserved, so granting it needs the name and password of the v2 API's root")
 
-// firstRootLease returns where the range begins. It lies far above counters and timestamps, and
-// differs between clusters, so that a mirror may copy the leases of one to another.
-func (c *core) firstRootLease() int64 {
-	return 1<<62 | int64(c.member.StatusV3().ClusterID>>3)>>rootLeaseBits<<rootLeaseBits
-}
+type rootLeaseKey struct{}
 
-// choosesRootLease reports whether a request asks for an ID in the range.
-func (c *core) choosesRootLease(request any) bool {
-	grant, ok := request.(*pb.LeaseGrantRequest)
-	return ok && grant.ID>>rootLeaseBits == c.firstRootLease()>>rootLeaseBits
+// wantsRootLease reports whether a call was authorized as a grant that gets an ID from root's range.
+func wantsRootLease(ctx context.Context) bool { return ctx.Value(rootLeaseKey{}) != nil }
+
+// authorizeGrant decides about the ID of a grant while only v2 guards the shares.
+func (a *authorizer) authorizeGrant(ctx context.Context, id int64) (context.Context, error) {
+	if firstRootLease <= id && id <= lastRootLease {
+		err := a.allowRootV2(ctx)
+		if errors.Is(err, errNeedsRootV2) {
+			err = errRootLeaseID
+		}
+		return ctx, err
+	}
+	// It does no harm if a stranger is given such an ID, so a token or a password passes unchecked.
+	if TokenOf(ctx) != "" || a.allowRootV2(ctx) == nil {
+		ctx = context.WithValue(ctx, rootLeaseKey{}, true)
+	}
+	return ctx, nil
 }
 
 // newLeaseID returns the ID for a grant that has chosen none.
 func (c *core) newLeaseID(ctx context.Context) (id int64) {
-	if contestsLease(ctx) {
-		return c.firstRootLease() + rand.Int64N(1<<rootLeaseBits)
+	if wantsRootLease(ctx) {
+		return firstRootLease + rand.Int64N(lastRootLease-firstRootLease+1)
 	}
 	for id == 0 {
 		id = int64(c.member.NextID() & math.MaxInt64)

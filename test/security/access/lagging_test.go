@@ -84,6 +84,15 @@ func at(t *testing.T, m *cluster.Member) *rig {
 	return &rig{m.Process(), t, t.Context(), nil}
 }
 
+// startSharingCluster starts three members that share /shut/s, and whose requests outlast a partition.
+func startSharingCluster(t *testing.T) (members *cluster.Cluster, leader *rig, follower *cluster.Member) {
+	members = cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--bcrypt-cost=4", "--request-timeout=2m"}})
+	lead := members.AwaitLeader()
+	leader = at(t, lead)
+	leader.want(200, stranger, "PUT /v2/shares/shut/s")
+	return members, leader, members.Without(lead)[0]
+}
+
 // awaitProposals returns when at least n proposals wait at a member.
 func (g *rig) awaitProposals(n int) {
 	server.Until(g.t, "the requests are admitted", func() bool {
@@ -117,11 +126,8 @@ func TestPasswordsThroughALaggingMember(t *testing.T) {
 func TestRevocationThroughALaggingMember(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	members := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--bcrypt-cost=4", "--request-timeout=2m"}})
-	lead := members.AwaitLeader()
-	out := members.Without(lead)[0]
-	g, lagging := at(t, lead), at(t, out)
-	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	members, g, out := startSharingCluster(t)
+	lagging := at(t, out)
 	g.protect("v2")
 	lagging.want(200, root2, "GET /v2/keys/?quorum=true")
 

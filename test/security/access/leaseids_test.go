@@ -1,11 +1,13 @@
 package access
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/certs"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -27,6 +30,18 @@ func (g *rig) grant(c *clientv3.Client) clientv3.LeaseID {
 	g.t.Helper()
 	lease, err := c.Grant(g.ctx, 6000)
 	g.ok(nil, err)
+	return lease.ID
+}
+
+const grantAnyID = `POST /v3/lease/grant {"TTL":6000}`
+
+// leaseIn returns the ID in the JSON answer to a grant.
+func (g *rig) leaseIn(answer string) clientv3.LeaseID {
+	g.t.Helper()
+	var lease struct {
+		ID clientv3.LeaseID `json:",string"`
+	}
+	g.ok(nil, json.Unmarshal([]byte(answer), &lease))
 	return lease.ID
 }
 
@@ -47,9 +62,7 @@ func TestStrangerCannotReplaceRootsLease(t *testing.T) {
 	t.Parallel()
 	g := startSharing(t)
 	root, anybody := g.v3(root2), g.v3(stranger)
-	var byPassword clientv3.LeaseID
-	_, answer, _ := strings.Cut(g.want(200, root2, `POST /v3/lease/grant {"TTL":6000}`), `"ID":"`)
-	g.ok(fmt.Sscanf(answer, "%d", &byPassword))
+	byPassword := g.leaseIn(g.want(200, root2, grantAnyID))
 	for _, id := range []clientv3.LeaseID{byPassword, g.grant(root)} {
 		g.wantIrreplaceable(id, root, anybody)
 	}
@@ -73,8 +86,7 @@ func TestOnlyRootsCertificateReservesALeaseID(t *testing.T) {
 	g.ok(nil, g.grantID(ann, hers))
 }
 
-// Clients grant their own ID again, count, use the time or draw lots, and a mirror copies the IDs
-// of another cluster.
+// Clients grant their own ID again, count, use the time or draw lots.
 func TestStrangersChooseLeaseIDs(t *testing.T) {
 	t.Parallel()
 	g := startSharing(t)
@@ -82,8 +94,8 @@ func TestStrangersChooseLeaseIDs(t *testing.T) {
 	own := g.grant(anybody)
 	g.ok(anybody.Revoke(g.ctx, own))
 
-	source := startSharing(t)
-	ids := []clientv3.LeaseID{own, source.grant(source.v3(root2)), 1, -1, math.MaxInt64, clientv3.LeaseID(time.Now().UnixNano())}
+	const belowRoots, aboveRoots = 0x7007a1ffffffffff, 0x7007a30000000000
+	ids := []clientv3.LeaseID{own, 1, -1, belowRoots, aboveRoots, math.MaxInt64, clientv3.LeaseID(time.Now().UnixNano())}
 	for random := rand.New(rand.NewPCG(1, 1)); len(ids) < 12; {
 		ids = append(ids, clientv3.LeaseID(random.Int64()))
 	}
@@ -92,4 +104,39 @@ func TestStrangersChooseLeaseIDs(t *testing.T) {
 			t.Errorf("the ID %x: %v", id, err)
 		}
 	}
+}
+
+// A mirror copies root's lease under its ID. No stranger may take that ID first at a destination with a
+// share, and no login is needed at a destination without one.
+func TestLeaseIDOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	source, sharing, plain := startSharing(t), startSharing(t), start(t, server.Options{}, "--enable-v3")
+	plain.protect("v2")
+	id := source.grant(source.v3(root2))
+	sharing.denied(nil, sharing.grantID(sharing.v3(stranger), id))
+	sharing.ok(nil, sharing.grantID(sharing.v3(root2), id))
+	plain.ok(nil, plain.grantID(plain.v3(stranger), id))
+}
+
+// A member that has not heard of the passwords yet decides again about the grants that it has admitted.
+func TestLeaseIDsAtALaggingMember(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	members, g, out := startSharingCluster(t)
+	lagging := at(t, out)
+	lagging.want(200, stranger, grantAnyID)
+
+	members.Isolate(out)
+	g.protect("v2")
+	var granted string
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	wg.Go(func() { granted = lagging.want(200, root2, grantAnyID) })
+	wg.Go(func() {
+		lagging.want(403, stranger, fmt.Sprintf(`POST /v3/lease/grant {"ID":%d,"TTL":1}`, int64(0x7007a20000000000)))
+	})
+	lagging.awaitProposals(2)
+	members.Heal()
+	wg.Wait()
+	g.wantIrreplaceable(g.leaseIn(granted), g.v3(root2), g.v3(stranger))
 }
