@@ -20,7 +20,7 @@ const (
 )
 
 var errRootLeaseID = status.Error(codes.PermissionDenied,
-	"etcdserver: permission denied: this lease ID is reserved, so granting it needs the name and password of the v2 API's root")
+	"etcdserver: permission denied: this lease ID is reserved, so granting it needs the login of the v2 API's root")
 
 type rootLeaseKey struct{}
 

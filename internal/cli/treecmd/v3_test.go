@@ -82,3 +82,26 @@ func TestV3MirrorLeases(t *testing.T) {
 	etcdctl(s, "lease", "revoke", lease)
 	server.Until(t, "the copy goes", func() bool { return !strings.Contains(clitest.Run(t, to, "ls --v3"), "/a") })
 }
+
+// TestV3MirrorLogsInLate: a destination gets v2's passwords while a mirror with root's login runs.
+// The mirror then logs in to copy a reserved lease ID.
+func TestV3MirrorLogsInLate(t *testing.T) {
+	t.Parallel()
+	o := server.Options{Args: []string{"--bcrypt-cost=4"}}
+	s, to := server.Start(t, o), server.Start(t, o)
+	clitest.Run(t, s, "share /shared", "user add root:pw", "auth enable")
+	clitest.Run(t, to, "share /shared")
+	asRoot := strings.NewReplacer("://", "://root:pw@").Replace
+	mirror := clitest.Launch(t, "mirror", "--v3", "--timeout", "1m", asRoot(s.Endpoint)+"/a", asRoot(to.Endpoint)+"/a")
+	mirror.AwaitLog(t, "0 created")
+
+	clitest.Run(t, to, "user add root:pw", "auth enable")
+	clitest.Run(t, s, "-u root:pw set --v3 --ttl 600 /a/key 1")
+	server.Until(t, "the key is copied", func() bool {
+		if !mirror.Running() {
+			t.Fatal("the mirror has ended")
+		}
+		value, _, _ := clitest.Try(t, to.Endpoint, "get --v3 /a/key")
+		return value == "1\n"
+	})
+}

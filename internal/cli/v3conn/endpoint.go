@@ -133,13 +133,21 @@ func (e *link) invoke(ctx context.Context, c *call) error {
 		if err == nil {
 			err = e.send(withToken, c)
 		}
-		stale := errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, rpctypes.ErrAuthOldRevision) ||
-			errors.Is(err, rpctypes.ErrUserEmpty) && e.cfg.Username != ""
-		if !stale || attempt == 2 {
+		if !e.needsLogin(c, err) || attempt == 2 {
 			return err
 		}
 		e.token.Store(nil)
 	}
+}
+
+// needsLogin reports whether a call has failed because its token is out of date, or may have failed
+// because passwords were switched on after the last login. Only a reserved ID gets a grant denied.
+func (e *link) needsLogin(c *call, err error) bool {
+	deniedGrant := c.method == pb.Lease_LeaseGrant_FullMethodName && errors.Is(err, rpctypes.ErrPermissionDenied)
+	if deniedGrant || errors.Is(err, rpctypes.ErrUserEmpty) {
+		return e.cfg.Username != ""
+	}
+	return errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, rpctypes.ErrAuthOldRevision)
 }
 
 // checkLeader spares a write the unknown outcome at a member that is cut off. The write itself cannot
