@@ -141,7 +141,7 @@ func (e *link) invoke(ctx context.Context, c *call) error {
 }
 
 // needsLogin reports whether a call has failed because its token is out of date, or may have failed
-// because passwords were switched on after the last login. Only a reserved ID gets a grant denied.
+// because passwords were switched on after the last login. A grant is denied only for a reserved ID.
 func (e *link) needsLogin(c *call, err error) bool {
 	deniedGrant := c.method == pb.Lease_LeaseGrant_FullMethodName && errors.Is(err, rpctypes.ErrPermissionDenied)
 	if deniedGrant || errors.Is(err, rpctypes.ErrUserEmpty) {
