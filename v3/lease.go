@@ -21,8 +21,8 @@ type leaseServer struct {
 
 // LeaseGrant implements pb.LeaseServer, as the other methods do.
 func (l *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-	// The entry carries the minimum, so that members with other settings grant the same. The request
-	// stays as it came, because it may be authorized again.
+	// The entry has at least this member's shortest TTL, so that members with other settings grant the
+	// same. The request stays as it came, because it may be authorized again.
 	grant := &pb.LeaseGrantRequest{ID: r.ID, TTL: max(r.TTL, l.options.shortestLease())}
 	if grant.ID == 0 {
 		grant.ID = l.newLeaseID(ctx)

@@ -27,7 +27,8 @@ type rootLeaseKey struct{}
 // wantsRootLease reports whether a call was authorized as a grant that gets an ID from root's range.
 func wantsRootLease(ctx context.Context) bool { return ctx.Value(rootLeaseKey{}) != nil }
 
-// authorizeGrant decides about the ID of a grant while only v2 guards the shares.
+// authorizeGrant refuses a grant that chooses an ID from root's range without root's login. It marks
+// any other grant that may come from root, so that newLeaseID draws from that range.
 func (a *authorizer) authorizeGrant(ctx context.Context, id int64) (context.Context, error) {
 	if firstRootLease <= id && id <= lastRootLease {
 		err := a.allowRootV2(ctx)
@@ -36,7 +37,8 @@ func (a *authorizer) authorizeGrant(ctx context.Context, id int64) (context.Cont
 		}
 		return ctx, err
 	}
-	// It does no harm if a stranger is given such an ID, so a token or a password passes unchecked.
+	// Any token or password counts as root's here, because a password is slow to check, and a stranger
+	// gains nothing by a random ID. Only a certificate is checked.
 	if TokenOf(ctx) != "" || a.allowRootV2(ctx) == nil {
 		ctx = context.WithValue(ctx, rootLeaseKey{}, true)
 	}

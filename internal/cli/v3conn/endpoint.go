@@ -141,7 +141,8 @@ func (e *link) invoke(ctx context.Context, c *call) error {
 }
 
 // needsLogin reports whether a call has failed because its token is out of date, or may have failed
-// because passwords were switched on after the last login. A grant is denied only for a reserved ID.
+// because passwords were switched on after the last login. A reserved lease ID shows that with
+// "permission denied" instead of "user name is empty".
 func (e *link) needsLogin(c *call, err error) bool {
 	deniedGrant := c.method == pb.Lease_LeaseGrant_FullMethodName && errors.Is(err, rpctypes.ErrPermissionDenied)
 	if deniedGrant || errors.Is(err, rpctypes.ErrUserEmpty) {

@@ -86,7 +86,8 @@ func TestOnlyRootsCertificateReservesALeaseID(t *testing.T) {
 	g.ok(nil, g.grantID(ann, hers))
 }
 
-// Clients grant their own ID again, count, use the time or draw lots.
+// The reserved range refuses none of the IDs that clients ordinarily choose: their own earlier ID,
+// a counter, a timestamp or a random number.
 func TestStrangersChooseLeaseIDs(t *testing.T) {
 	t.Parallel()
 	g := startSharing(t)
