@@ -31,6 +31,7 @@ var Releases = []struct{ Version, Commit string }{
 	{"1.8.0", "4d2a33f4b0d8e9083f227e14600f39656059fc62"},
 	{"1.9.0", "8fb55a04f55b71f0d4c6e9b4fbdaaf000ab2b347"},
 	{"1.10.0", "c5aa314e609ec22790bd0f58fcc6662dc89e49c0"},
+	{"1.11.0", "9382dbf6cedcf16065bc45cd2c2828386f688e2e"},
 }
 
 func lastVersion() string { return Releases[len(Releases)-1].Version }
