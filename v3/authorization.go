@@ -38,7 +38,6 @@ func (a *authorizer) authorizeUnary(ctx context.Context, request any, info *grpc
 		if !errors.Is(err, errStartOver) {
 			return answer, err
 		}
-		ctx = overtaken(ctx)
 	}
 }
 
@@ -94,19 +93,14 @@ func (a *authorizer) admission(ctx context.Context, method string, request any) 
 	}
 	at := a.options.Guard.Index()
 	authorized, err := a.authorized(ctx, method, request)
-	admission := &access.Admission{Context: authorized, At: at}
-	admission.Decide = func() error {
-		ctx := ctx
-		if admission.Proposed {
-			ctx = overtaken(ctx)
-		}
+	decide := func() error {
 		again, err := a.authorized(ctx, method, request)
-		if err == nil && !needSameEntry(again, authorized) {
+		if err == nil && wantsRootLease(again) != wantsRootLease(authorized) {
 			return errStartOver
 		}
 		return err
 	}
-	return admission, err
+	return &access.Admission{Context: authorized, At: at, Decide: decide}, err
 }
 
 // awaitState waits until the member knows whether there are passwords. It refuses calls for keys
@@ -173,6 +167,19 @@ func (a *authorizer) authorizeOnce(ctx context.Context, method string, request a
 	default:
 		return a.authorizeUser(ctx, ruleFor(need, method, request))
 	}
+}
+
+// authorizeAnybody is authorizeOnce while this API has no passwords. Those of v2 still guard the shares.
+func (a *authorizer) authorizeAnybody(ctx context.Context, request any) (context.Context, error) {
+	switch r := request.(type) {
+	case *pb.LeaseGrantRequest:
+		return a.authorizeGrant(ctx, r.ID)
+	case *pb.LeaseRevokeRequest:
+		if a.isReserved(r.ID) {
+			return ctx, a.allowReserved(ctx)
+		}
+	}
+	return ctx, a.guardShares(ctx, request)
 }
 
 // ruleFor returns what a user of this API has to be allowed before a request goes any further. It

@@ -41,9 +41,6 @@ func (c *callers) identify(ctx context.Context, r *pb.InternalRaftRequest) error
 	}
 	users := c.db.Auth()
 	if !users.IsAuthEnabled() {
-		if contestsLease(ctx) {
-			v3db.MarkContested(r)
-		}
 		return nil
 	}
 	who := &auth.AuthInfo{Username: rootName, Revision: users.Revision()}

@@ -30,8 +30,7 @@
 //	login.go          passwords and tokens
 //	loginpace.go      how often a user may log in
 //	otherapi.go       v2's root and shared keys in this API, and this API's root in v2
-//	leaseguard.go     leases that are about to get a shared key
-//	leaseid.go        the IDs of new leases, and those that only v2's root may choose
+//	leaseid.go        the IDs of new leases, and those that only v2's root may choose or revoke
 //	caller.go         who has made a call, also through the server's own client
 //	compact.go        forgetting old revisions
 //	alarm.go          alarms

@@ -9,8 +9,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/lease"
-
-	"pando/internal/guard/access"
 )
 
 type leaseServer struct {
@@ -35,12 +33,9 @@ func (l *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 	if err := l.open(ctx); err != nil {
 		return nil, asStatus(err)
 	}
-	// Authorize the call again now that the member has caught up, because the lease may have gained a
-	// shared key. The leader would notice that key too, but its fence would hold up other writes.
-	if contestsLease(ctx) {
-		if err := l.options.Guard.Renew(access.AdmissionOf(ctx)); err != nil {
-			return nil, err
-		}
+	// The call was authorized before the member caught up, and the lease may have gained a shared key.
+	if err := l.authorizer.guardShares(ctx, r); err != nil {
+		return nil, err
 	}
 	return propose[*pb.LeaseRevokeResponse](ctx, l.proposer, &pb.InternalRaftRequest{LeaseRevoke: r})
 }

@@ -58,21 +58,42 @@ func (a *authorizer) loginRootV2(ctx context.Context, r *pb.AuthenticateRequest)
 	}
 }
 
+// credentialsV2 returns the caller's Basic login and certificate. It returns false for a caller with a token.
+func (a *authorizer) credentialsV2(ctx context.Context) (v2auth.Credentials, bool) {
+	token := TokenOf(ctx)
+	encoded, basic := strings.CutPrefix(token, basicPrefix)
+	if token != "" && !basic {
+		return v2auth.Credentials{}, false
+	}
+	who := v2auth.Credentials{Anonymous: !basic, Certified: a.callers.certified(ctx), From: from(ctx)}
+	pair, malformed := base64.StdEncoding.DecodeString(encoded)
+	who.User, who.Password, _ = strings.Cut(string(pair), ":")
+	who.Malformed = malformed != nil
+	return who, true
+}
+
+// seemsRootV2 reports whether allowRootV2 would admit the caller if its password or token were right.
+func (a *authorizer) seemsRootV2(ctx context.Context) bool {
+	who, ok := a.credentialsV2(ctx)
+	if !ok {
+		return access.IsTokenOfV2(TokenOf(ctx))
+	}
+	if who.Anonymous {
+		return a.allowRootV2(ctx) == nil
+	}
+	return a.options.Guard.IsRootV2(who.User)
+}
+
 // allowRootV2 refuses a caller that is not v2's root.
 func (a *authorizer) allowRootV2(ctx context.Context) (err error) {
-	token := TokenOf(ctx)
-	if encoded, basic := strings.CutPrefix(token, basicPrefix); basic || token == "" {
-		who := v2auth.Credentials{Anonymous: !basic, Certified: a.callers.certified(ctx), From: from(ctx)}
-		pair, malformed := base64.StdEncoding.DecodeString(encoded)
-		who.User, who.Password, _ = strings.Cut(string(pair), ":")
-		who.Malformed = malformed != nil
+	if who, ok := a.credentialsV2(ctx); ok {
 		began := time.Now()
 		if err = a.options.Guard.AllowRootV2(ctx, who); err == nil {
 			a.callers.callAs(ctx, who.User)
 		}
 		timePassword(ctx, began)
 	} else {
-		err = a.options.Guard.AllowTokenOfRootV2(ctx, token)
+		err = a.options.Guard.AllowTokenOfRootV2(ctx, TokenOf(ctx))
 	}
 	switch {
 	case errors.Is(err, access.ErrToken):

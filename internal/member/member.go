@@ -92,7 +92,6 @@ func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	engine.Heartbeat, engine.Election, engine.Observer = cfg.Heartbeat, cfg.Election, &m.observer
 	engine.SnapshotCount, engine.MaxSnapshots, engine.MaxWALs = cfg.SnapshotCount, cfg.MaxSnapshots, cfg.MaxWALs
 	engine.TakeOver, engine.IsFence, engine.Barrier = machine.NewChecker, machine.ChangesRules, barrier
-	engine.Claims, engine.Fence = v3db.Claims, machine.EmptyFence()
 	engine.Restored, engine.DatabaseIndex, engine.DatabaseReaches = m.openDatabase, v3db.UncheckedIndexOf, m.Database().Applied
 	engine.RequestTimeout = m.RequestTimeout()
 	if cfg.SelfManaged() {

@@ -38,7 +38,6 @@
 //	usage.go          size, quota and leases, for the metrics and the page
 //	lenient.go        encoding and decoding entries, whose names need not be UTF-8
 //	request.go        what a request has in it
-//	claims.go         the mark by which the leader orders a revocation and a write of its lease
 //	apply.go          carrying out entries of the log
 //	commit.go         the transaction of an entry: when it shows, and what happens if it fails
 //	compare.go        comparisons that read a range page by page

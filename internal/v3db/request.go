@@ -41,15 +41,11 @@ func callerOf(r *pb.InternalRaftRequest) *auth.AuthInfo {
 }
 
 // Puts returns the puts of a log entry. Of a transaction it has those of both branches.
-func Puts(data []byte) []*pb.PutRequest {
+func Puts(data []byte) (puts []*pb.PutRequest) {
 	r, err := Decode(data)
 	if err != nil {
 		return nil // the entry was not applied
 	}
-	return putsOf(r)
-}
-
-func putsOf(r *pb.InternalRaftRequest) (puts []*pb.PutRequest) {
 	anyOp(asTxn(r), func(op *pb.RequestOp) bool {
 		if put := op.GetRequestPut(); put != nil {
 			puts = append(puts, put)

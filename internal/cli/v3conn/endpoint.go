@@ -144,8 +144,9 @@ func (e *link) invoke(ctx context.Context, c *call) error {
 // because passwords were switched on after the last login. A reserved lease ID shows that with
 // "permission denied" instead of "user name is empty".
 func (e *link) needsLogin(c *call, err error) bool {
-	deniedGrant := c.method == pb.Lease_LeaseGrant_FullMethodName && errors.Is(err, rpctypes.ErrPermissionDenied)
-	if deniedGrant || errors.Is(err, rpctypes.ErrUserEmpty) {
+	changesLease := c.method == pb.Lease_LeaseGrant_FullMethodName || c.method == pb.Lease_LeaseRevoke_FullMethodName
+	deniedLease := changesLease && errors.Is(err, rpctypes.ErrPermissionDenied)
+	if deniedLease || errors.Is(err, rpctypes.ErrUserEmpty) {
 		return e.cfg.Username != ""
 	}
 	return errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, rpctypes.ErrAuthOldRevision)

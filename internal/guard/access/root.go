@@ -54,6 +54,12 @@ func (g *Guard) allowRootV2Only(ctx context.Context, v *store.View, c auth.Crede
 	return nil
 }
 
+// IsRootV2 reports whether a name belongs to a root of the v2 API.
+func (g *Guard) IsRootV2(name string) bool {
+	user, err := g.o.V2.User(g.o.Member.View(), name)
+	return err == nil && slices.Contains(user.Roles, auth.RootName)
+}
+
 // WasGuess reports whether a refusal was that of a wrong password for a name that can log in over
 // HTTP: a user of the v2 API, or a root of v3.
 func (g *Guard) WasGuess(name string, refusal error) bool {

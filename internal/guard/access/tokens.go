@@ -90,9 +90,12 @@ func (g *Guard) LoginRootV2(ctx context.Context, c auth.Credentials) (string, er
 	return next.token, nil
 }
 
+// IsTokenOfV2 reports whether a token has the form that LoginRootV2 gives it.
+func IsTokenOfV2(token string) bool { return strings.HasPrefix(token, tokenPrefix) }
+
 // AllowTokenOfRootV2 checks a token of LoginRootV2. The error is ErrToken or auth.ErrDenied.
 func (g *Guard) AllowTokenOfRootV2(ctx context.Context, token string) error {
-	if !strings.HasPrefix(token, tokenPrefix) {
+	if !IsTokenOfV2(token) {
 		return ErrToken
 	}
 	err := g.allowToken(g.o.Member.View(), token)
@@ -105,7 +108,7 @@ func (g *Guard) AllowTokenOfRootV2(ctx context.Context, token string) error {
 
 // OwnerOfToken returns the root for whom a token of LoginRootV2 holds now, and "" for any other token.
 func (g *Guard) OwnerOfToken(token string) string {
-	if !strings.HasPrefix(token, tokenPrefix) {
+	if !IsTokenOfV2(token) {
 		return ""
 	}
 	user, _ := g.checkToken(g.o.Member.View(), token)

@@ -38,10 +38,3 @@ func ChangesRules(data []byte) bool {
 	creates := c.PrevExist != nil && !*c.PrevExist // a new user or role only adds rights
 	return err == nil && !creates && c.Method != store.MethodQGet
 }
-
-// EmptyFence is raft.Config.Fence: a SYNC at a time before every expiration. Its path makes it a
-// fence for every release that has fences.
-func EmptyFence() []byte {
-	c := store.Command{Method: store.MethodSync, Path: authRecords}
-	return c.Marshal()
-}

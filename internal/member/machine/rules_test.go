@@ -15,6 +15,7 @@ func TestChangesRules(t *testing.T) {
 		true: {
 			{Method: store.MethodPut, Path: "/2/enabled", Val: "true", PrevExist: new(true)},
 			{Method: store.MethodDelete, Path: "/2/roles/guest"},
+			{Method: store.MethodSync, Path: "/2/"}, // the empty fence that a leader of 1.11.0 appends
 			share.Begins("/s", ""), share.BeginsInSteps("/s", ""), share.Ends("/s"),
 		},
 		false: {
@@ -27,9 +28,6 @@ func TestChangesRules(t *testing.T) {
 				t.Errorf("%+v: want %v", c, want)
 			}
 		}
-	}
-	if !ChangesRules(EmptyFence()) {
-		t.Error("the empty fence is no fence")
 	}
 	for r, want := range map[*pb.InternalRaftRequest]bool{
 		{AuthEnable: &pb.AuthEnableRequest{}}:                 true,

@@ -45,17 +45,28 @@ func (g *rig) leaseIn(answer string) clientv3.LeaseID {
 	return lease.ID
 }
 
-// wantIrreplaceable checks that only root can grant the ID of a lease again, after anybody has revoked it.
+// wantIrreplaceable checks that only root can revoke a lease, and grant its ID again.
 func (g *rig) wantIrreplaceable(id clientv3.LeaseID, root, other *clientv3.Client) {
 	g.t.Helper()
-	g.ok(other.Revoke(g.ctx, id))
-	if err := g.grantID(other, id); !isDenial(err) || !strings.Contains(err.Error(), "lease ID is reserved") {
-		g.t.Errorf("a stranger's grant of root's ID ended with %v", err)
-	}
+	_, err := other.Revoke(g.ctx, id)
+	g.wantReserved("revocation", err)
+	g.ok(root.Revoke(g.ctx, id))
+	g.wantReserved("grant", g.grantID(other, id))
 	if _, err := root.Put(g.ctx, "/shut/s/k", "v", clientv3.WithLease(id)); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 		g.t.Errorf("root's write with the revoked lease ended with %v", err)
 	}
 	g.ok(nil, g.grantID(root, id))
+}
+
+func (g *rig) wantReserved(call string, err error) {
+	g.t.Helper()
+	if !isDenial(err) || !strings.Contains(err.Error(), "lease ID is reserved") {
+		g.t.Errorf("a stranger's %s of root's ID ended with %v", call, err)
+	}
+}
+
+func revocationOf(id clientv3.LeaseID) string {
+	return fmt.Sprintf(`POST /v3/lease/revoke {"ID":%d}`, id)
 }
 
 func TestStrangerCannotReplaceRootsLease(t *testing.T) {
@@ -68,7 +79,9 @@ func TestStrangerCannotReplaceRootsLease(t *testing.T) {
 	}
 	for _, login := range []string{stranger, ann2, "root:wrong"} {
 		g.want(403, login, fmt.Sprintf(`POST /v3/lease/grant {"ID":%d,"TTL":1}`, byPassword))
+		g.want(403, login, revocationOf(byPassword))
 	}
+	g.want(200, root2, revocationOf(byPassword))
 }
 
 func TestOnlyRootsCertificateReservesALeaseID(t *testing.T) {

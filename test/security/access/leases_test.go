@@ -5,20 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/member/machine"
+	"pando/store"
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -77,16 +78,118 @@ func raceRevocations(writer, revoker *rig) {
 	}
 }
 
-// A revocation that anybody may make checks no password, because a reverse proxy may pass on the
-// logins of its own users.
-func TestOpenRevocationChecksNoPassword(t *testing.T) {
+// Every client but root gets a lease that it can revoke. No password is checked for that, because a
+// reverse proxy may pass on the logins or tokens of its own users.
+func TestOthersRevokeTheirOwnLeases(t *testing.T) {
 	t.Parallel()
 	g := startSharing(t)
-	g.want(200, "web:other", `POST /v3/lease/grant {"ID":1,"TTL":6000}`)
-	g.want(200, "web:other", `POST /v3/lease/revoke {"ID":1}`)
+	for _, login := range []string{stranger, ann2, "web:other"} {
+		g.want(200, login, revocationOf(g.leaseIn(g.want(200, login, grantAnyID))))
+	}
+	foreignToken := []string{"Authorization", "Bearer of.the.proxy"}
+	id := g.leaseIn(g.want(200, stranger, grantAnyID, foreignToken...))
+	g.want(200, stranger, revocationOf(id), foreignToken...)
 	g.ok(nil, g.Stop())
 	if log := g.Log(); strings.Contains(log, "wrong user name or password") {
 		t.Errorf("the login was checked:\n%s", log)
+	}
+}
+
+// contestLease has root keep trying a taken lock with its lease, while a stranger at another member
+// keeps revoking that lease. It returns a function that stops both.
+func contestLease(writer, revoker *rig) (stop func()) {
+	root, anybody := writer.v3(root2), revoker.v3(stranger)
+	lease := writer.grant(root)
+	const key = "/shut/s/lock"
+	never, take := clientv3.Compare(clientv3.Version(key), "=", 7), clientv3.OpPut(key, "", clientv3.WithLease(lease))
+	ctx, cancel := context.WithCancel(writer.ctx)
+	var wg sync.WaitGroup
+	repeat := func(call func()) {
+		wg.Go(func() {
+			for ctx.Err() == nil {
+				call()
+			}
+		})
+	}
+	// The callers judge what these calls do to other clients.
+	repeat(func() { _, _ = root.Txn(ctx).If(never).Then(take).Commit() })
+	repeat(func() { _, _ = anybody.Revoke(ctx, lease) })
+	stop = func() {
+		cancel()
+		wg.Wait()
+	}
+	writer.t.Cleanup(stop)
+	return stop
+}
+
+// startSteadySharing starts three members that share /shut/s, and all know of v2's passwords.
+func startSteadySharing(t *testing.T, binary cluster.Binary) (members *cluster.Cluster, lead *cluster.Member) {
+	members = cluster.Start(t, cluster.Options{
+		Size: 3, Binary: binary, Steady: true, Args: []string{"--bcrypt-cost=4", "--request-timeout=30s"},
+	})
+	lead = members.AwaitLeader()
+	g := at(t, lead)
+	g.want(200, stranger, "PUT /v2/shares/shut/s")
+	g.protect("v2")
+	members.Settle()
+	return members, lead
+}
+
+func TestRevocationsHoldUpNoDistantMember(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	members, lead := startSteadySharing(t, cluster.Chosen(t))
+	near, far := members.Without(lead)[0], members.Without(lead)[1]
+	for follower, delay := range map[*cluster.Member]time.Duration{near: 20 * time.Millisecond, far: 100 * time.Millisecond} {
+		members.Delay(lead, follower, delay)
+		members.Delay(follower, lead, delay)
+	}
+	contestLease(at(t, lead), at(t, near))
+	g := at(t, far)
+	for range 3 {
+		g.want(201, root2, "POST /v2/keys/open value=v")
+		g.want(200, stranger, `POST /v3/kv/put {"key":"YQ=="}`)
+	}
+}
+
+// A leader of 1.11.0 appends an empty fence when a revocation races with root's write. It then drops
+// the writes that were admitted before that fence, so a newer member has to repeat them.
+func TestEmptyFencesOfAnOlderLeader(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	members, lead := startSteadySharing(t, cluster.At(t, server.Release(t, "1.11.0")))
+	older, newer := members.Without(lead)[0], members.Without(lead)[1]
+	newer.Kill()
+	newer.Become(cluster.Chosen(t))
+	newer.Start()
+	g := at(t, newer)
+	g.want(201, root2, "PUT /v2/keys/shut/s/kept value=v&ttl=6000")
+
+	members.Cut(lead, newer)
+	members.Delay(older, lead, 20*time.Millisecond)
+	stop := contestLease(at(t, lead), at(t, older))
+	fence := store.Command{Method: store.MethodSync, Path: "/2/"}
+	segment := filepath.Join(lead.Dir, "member", "wal", "0000000000000000-0000000000000000.wal")
+	server.Until(t, "the leader appends a fence", func() bool { return bytes.Contains(must.Read(t, segment), fence.Marshal()) })
+	stop()
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	wg.Go(func() { g.want(201, root2, "POST /v2/keys/open value=once") })
+	g.awaitProposals(1)
+	members.Heal()
+	wg.Wait()
+
+	members.Settle()
+	members.KillAll() // so that the fences are replayed
+	for _, m := range members.Members() {
+		m.Become(cluster.Chosen(t))
+	}
+	members.StartAll()
+	for _, m := range members.Members() {
+		keys := at(t, m).want(200, root2, "GET /v2/keys/?recursive=true&quorum=true")
+		if strings.Count(keys, "once") != 1 || !strings.Contains(keys, "/shut/s/kept") {
+			t.Errorf("%v has %s", m, keys)
+		}
 	}
 }
 
@@ -113,17 +216,9 @@ func TestRootRevokesAmidFailingTransactions(t *testing.T) {
 				}
 			})
 		}
-		g.want(200, root2, fmt.Sprintf(`POST /v3/lease/revoke {"ID":%d}`, lease.ID))
+		g.want(200, root2, revocationOf(lease.ID))
 		revoked.Store(true)
 		wg.Wait()
-	}
-	g.ok(nil, g.Stop())
-	segments, err := filepath.Glob(filepath.Join(g.Dir, "member", "wal", "*.wal"))
-	g.ok(nil, err)
-	log, err := os.ReadFile(segments[0])
-	g.ok(nil, err)
-	if fences := bytes.Count(log, machine.EmptyFence()); fences > revocations {
-		t.Errorf("the leader held up all writes with %d fences, more than one for each revocation", fences)
 	}
 }
 
