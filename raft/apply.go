@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -67,7 +66,6 @@ type applier struct {
 	conf       *raftpb.ConfState // as of that entry
 	rules      ruleSet           // of the cluster, as last published
 	levels     Levels            // of its members
-	emptyFence uint64            // the index of the last Config.Fence
 	selfAdded  bool              // conf has this member as a learner that nobody added (see incoming.invite)
 	voterless  bool              // the only voter was removed and another is still to be added
 	results    []applied         // of the batch under way
@@ -89,7 +87,7 @@ type published struct {
 	installed   *incoming // it was a snapshot
 	rules       ruleSet   // of the cluster
 	levels      Levels    // of its members
-	fence       uint64    // the index of the last fence of any kind, or snapshot
+	fence       uint64    // see Node.LastFence
 }
 
 func newApplier(n *Node, st *opened) *applier {
@@ -226,9 +224,7 @@ func (a *applier) applyEntry(e *raftpb.Entry) error {
 	if len(e.GetData()) == 0 {
 		return nil // the first entry of a leader's term
 	}
-	if bytes.Equal(e.GetData(), a.n.cfg.Fence) {
-		a.emptyFence = e.GetIndex()
-	} else if a.n.cfg.isFence(e.GetData()) {
+	if a.n.cfg.isFence(e.GetData()) {
 		a.n.fence.Store(e.GetIndex())
 	}
 	if a.unattended {
@@ -253,7 +249,7 @@ func (a *applier) publish(p *published, entries int) {
 	a.n.disk.barNow()
 	a.levels = a.n.sm.Levels()
 	a.rules = rulesFor(a.conf, a.levels, a.n.meta.NodeID)
-	p.rules, p.levels, p.fence = a.rules, a.levels, max(a.n.fence.Load(), a.emptyFence)
+	p.rules, p.levels, p.fence = a.rules, a.levels, a.n.fence.Load()
 	a.n.rules.Store(int32(a.rules))
 	a.n.sm.Publish(p.index, p.term)
 	a.announce()

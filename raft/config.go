@@ -79,10 +79,16 @@ type Config struct {
 	// IsFence, if it is not nil, reports whether an entry overtakes conditional proposals: see
 	// Node.AsOf. It depends on nothing but data, and is called for every entry.
 	IsFence func(data []byte) bool
-	// Claims is optional, and needs Fence. It returns the subjects that an entry claims, and the
-	// subject to whose claims it yields, or 0 (see claims.go). It depends on nothing but data.
+	// Claims is optional. It returns the subjects that an entry claims, and depends on nothing but
+	// data. An entry that claims any subject is a fence, so no conditional proposal passes a claim.
+	// Release 1.11.0 does not count such an entry as a fence. So if Claims is set, stop all members of
+	// that release before the first newer member starts, or a proposal may be applied twice.
+	//
+	// Deprecated: Use IsFence.
 	Claims func(data []byte) (claimed []uint64, yieldsTo uint64)
-	// Fence is a command that changes nothing, and that every member counts as a fence.
+	// Fence is a command that changes nothing, and that IsFence counts as a fence.
+	//
+	// Deprecated: The leader no longer appends this command.
 	Fence []byte
 
 	// Roster is optional, and answers the node's questions about members.

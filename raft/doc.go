@@ -70,7 +70,6 @@
 //	waiters.go          proposals whose callers want to know what came of them
 //	forwarding.go       proposals to the leader, across elections and lost messages
 //	fences.go           proposals that must not follow a change of the rules
-//	claims.go           proposals that must not follow a claim of their subject
 //	stall.go            writes that wait, while none gets through
 //	reads.go            linearizable reads
 //	readpace.go         when the reads of distant members overlap

@@ -37,8 +37,7 @@ type fences struct {
 }
 
 // LastFence is the index of the last fence or snapshot. It is set before that is applied, so it is
-// never behind the state that a caller has seen. Config.Fence does not count, because it changes
-// nothing. Any goroutine may call LastFence.
+// never behind the state that a caller has seen. Any goroutine may call LastFence.
 func (n *Node) LastFence() uint64 { return n.fence.Load() }
 
 // Conditional proposes what was decided by the state at an index. Its methods are those of Node, and
@@ -72,7 +71,16 @@ func (c Conditional) ChangeMembership(ctx context.Context, kind raftpb.ConfChang
 
 func overtaken(asOf, fence uint64) bool { return asOf != 0 && asOf < fence }
 
-func (c *Config) isFence(data []byte) bool { return c.IsFence != nil && c.IsFence(data) }
+func (c *Config) isFence(data []byte) bool {
+	if c.IsFence != nil && c.IsFence(data) {
+		return true
+	}
+	if c.Claims == nil {
+		return false
+	}
+	claimed, _ := c.Claims(data)
+	return len(claimed) > 0
+}
 
 // last is the last fence in the log of a leader that has applied an entry of its term.
 func (f *fences) last() uint64 { return max(f.published, f.lastOwn()) }
@@ -124,11 +132,9 @@ func (f *fences) sift(ps []*proposal) (kept []*proposal, afterFence int) {
 	return kept, afterFence
 }
 
-// note records the last fence of a batch that has just been appended. after is what sift returned.
+// note records a fence that has just been appended. after counts the entries that follow the fence.
 func (f *fences) note(after int) {
-	if after >= 0 {
-		f.own, f.ownTerm = f.appended-uint64(after), f.term
-	}
+	f.own, f.ownTerm = f.appended-uint64(after), f.term
 }
 
 // pass ends the proposals that a published fence has overtaken on their way to the log.

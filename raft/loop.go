@@ -36,7 +36,6 @@ type loop struct {
 	logChecks    logChecks    // logs that were rolled back, or have forked
 	restrictions restrictions // entries that older programs must not get
 	fences       fences       // entries that overtake conditional proposals
-	claims       claims       // entries that overtake only the proposals about one subject
 	forwarding   forwarding   // proposals to the leader, and from others
 	selection    selection    // who should vote
 	membership   membership   // changes of the members
@@ -80,7 +79,6 @@ func (l *loop) buildParts() {
 		view: v, handover: &l.handover, waiters: n.waiters, sm: restricting, adverts: map[uint64]advert{},
 	}
 	l.fences = fences{view: v, waiters: n.waiters, published: v.applied}
-	l.claims = claims{view: v, fences: &l.fences}
 	l.forwarding = forwarding{
 		view: v, outbox: &l.outbox, restrictions: &l.restrictions, fences: &l.fences,
 		queue: &n.queue, waiters: n.waiters, process: process,

@@ -24,7 +24,6 @@ type checker struct {
 	commitments []commitment         // of the commands, in their order
 	conditional map[uint64]*proposal // by ID
 	fence       uint64               // the index of the last one
-	claims      [3]uint64            // the index of the last claim of each subject
 
 	acked   map[uint64]uint64 // commands that were answered with success, and their index
 	never   map[uint64]string // commands that must not be carried out, and why
@@ -155,33 +154,22 @@ func (c *checker) applied(m *simMember, index, term, id uint64, kind byte, s led
 			c.fail("member %d applies index %d of term %d that nobody knew, behind index %d of term %d", m.id, index, term, last, c.chain[last].term)
 		}
 	}
-	if first, twice := c.commands[id]; twice && id != 0 { // a leader's own fences have no ID
+	if first, twice := c.commands[id]; twice {
 		c.fail("command %d was applied at index %d and again at %d", id, first, index)
 	}
 	if why, is := c.never[id]; is {
 		c.fail("command %d is applied at index %d, though %s", id, index, why)
 	}
-	c.keepsCondition(index, id, kind)
+	// A proposal for a leader that may be etcd has no condition.
+	if p := c.conditional[id]; p != nil && !p.unknown && overtaken(p.asOf, c.fence) {
+		c.fail("command %d was decided at index %d, and passes the fence at %d", id, p.asOf, c.fence)
+	}
+	if kind == fenceCommand {
+		c.fence = index
+	}
 	c.commitments = append(c.commitments, commitment{index, term, m.node.loop.term})
 	c.chain[index], c.commands[id] = now, index
 	c.order = append(c.order, index)
-}
-
-// keepsCondition: a conditional command passes no fence, and no claim that it yields to.
-func (c *checker) keepsCondition(index, id uint64, kind byte) {
-	obstacle := c.fence
-	switch kind {
-	case fenceCommand:
-		c.fence = index
-	case claimCommand:
-		c.claims[subjectOf(id)] = index
-	case yieldCommand:
-		obstacle = max(obstacle, c.claims[subjectOf(id)])
-	}
-	// A proposal for a leader that may be etcd has no condition.
-	if p := c.conditional[id]; p != nil && !p.unknown && overtaken(p.asOf, obstacle) {
-		c.fail("command %d was decided at index %d, and passes the fence or claim at %d", id, p.asOf, obstacle)
-	}
 }
 
 // published: what readers see at an index is what everybody sees there.

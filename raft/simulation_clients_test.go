@@ -63,10 +63,6 @@ func (s *simulation) anyProposal(m *simMember) *proposal {
 	switch n := s.rng.IntN(10); {
 	case n == 0 && s.plan.fences:
 		p.data[8] = fenceCommand
-	case n <= 3 && s.plan.fences:
-		p.data[8] = claimCommand
-	case n <= 6 && s.plan.fences:
-		p.data[8] = yieldCommand
 	case n >= 7 && s.plan.transactions && m.program == thisRelease:
 		p.data[8] = transaction
 	}

@@ -33,23 +33,7 @@ type restrictingLedger struct{ *ledger }
 func (restrictingLedger) Restricted(data []byte) bool { return kindOf(data) == transaction }
 
 // The byte after a command's ID says its kind. An ordinary write has 0 there.
-const (
-	levelCommand, flagCommand, transaction   = 'L', 'M', 'T'
-	fenceCommand, claimCommand, yieldCommand = 'F', 'C', 'Y'
-)
-
-// subjectOf is the subject of a command that claims or yields.
-func subjectOf(id uint64) uint64 { return 1 + id%2 }
-
-func simClaims(data []byte) (claimed []uint64, yieldsTo uint64) {
-	switch kindOf(data) {
-	case claimCommand:
-		return []uint64{subjectOf(binary.BigEndian.Uint64(data))}, 0
-	case yieldCommand:
-		return nil, subjectOf(binary.BigEndian.Uint64(data))
-	}
-	return nil, 0
-}
+const levelCommand, flagCommand, fenceCommand, transaction = 'L', 'M', 'F', 'T'
 
 func kindOf(data []byte) byte {
 	if len(data) <= 8 {

@@ -74,8 +74,6 @@ func (m *simMember) simConfig() Config {
 		Transport: m, Snapshots: m, Cautious: p.cautious && m.program == thisRelease,
 		Roster: simRoster{m}, RequestTimeout: 7 * time.Second, tally: m.s.tally,
 		IsFence:       func(data []byte) bool { return kindOf(data) == fenceCommand },
-		Claims:        simClaims,
-		Fence:         append(simCommand(0, 0), fenceCommand),
 		SnapshotCount: p.snapshotCount, MaxSnapshots: 2, MaxWALs: 2,
 		Logger:      m.s.trace.logger(m),
 		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned, logMemory: p.logMemory,

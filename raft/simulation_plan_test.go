@@ -15,7 +15,7 @@ type simPlan struct {
 
 	halves       bool // a database has half of the state
 	cautious     bool // Config.Cautious
-	fences       bool // some writes are fences or claims, and some are conditional
+	fences       bool // some writes are fences, and some are conditional
 	transactions bool // some writes are restricted entries
 
 	voting *voters.Policy // nil unless the cluster is self-managed

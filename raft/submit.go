@@ -57,8 +57,7 @@ func (l *loop) stepBatch(ps []*proposal) {
 		p.stamp = l.term
 		p.proposed.set(now)
 	}
-	screened, claimed := l.claims.screen(ps)
-	kept, afterFence := l.fences.sift(screened)
+	kept, afterFence := l.fences.sift(ps)
 	if len(kept) == 0 {
 		return
 	}
@@ -72,10 +71,9 @@ func (l *loop) stepBatch(ps []*proposal) {
 		l.n.queue.putBack(ps) // too much uncommitted, or leadership is moving: later
 	case err != nil:
 		l.n.fail(err)
-	case afterFence >= 0 || len(claimed) > 0:
+	case afterFence >= 0:
 		l.handleReadies() // the library tells the indexes in no other way
 		l.fences.note(afterFence)
-		l.claims.note(claimed)
 	}
 }
 
