@@ -3,12 +3,19 @@
 package join
 
 import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"pando/internal/cluster/start/enroll"
+	"pando/internal/guard/access"
+	"pando/internal/wait"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
@@ -68,6 +75,67 @@ func TestRestore(t *testing.T) {
 			}
 		})
 	}
+}
+
+// firstVerdict applies with a token until a starting member accepts or refuses it. It retries far
+// sooner than `pando --join`, so that it asks in the member's first moments.
+func firstVerdict(t *testing.T, m *managed.Member, text string) (status int) {
+	t.Helper()
+	token, err := enroll.ReadToken(text)
+	must.Succeed(t, err)
+	body, err := json.Marshal(map[string]any{
+		"secret": token.Secret[:], "name": "early", "peerURLs": []string{"https://" + server.FreeAddr(t)},
+	})
+	must.Succeed(t, err)
+	client := managed.HTTP(t, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{enroll.Protocol, "http/1.1"}})
+	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
+	defer cancel()
+	for wait.Sleep(ctx, time.Millisecond) {
+		status, _ = send(client, http.MethodPost, "https://"+m.Options.Peer+access.JoinPath, string(body))
+		if status == http.StatusOK || status == http.StatusForbidden {
+			break
+		}
+	}
+	return status
+}
+
+func TestOldTokensThatWaitForARestoreAreRefused(t *testing.T) {
+	t.Parallel()
+	for _, source := range []string{"file", "directory"} {
+		t.Run(source, func(t *testing.T) {
+			a := managed.Start(t, 1)[0]
+			revoked, kept, from := a.Token(t), a.Token(t), filepath.Join(t.TempDir(), "backup")
+			a.Pando(t, "backup", from)
+			a.Pando(t, "token", "revoke", revoked)
+			a.Stop()
+			if source == "directory" {
+				from = a.Dir
+			}
+			o := a.Options
+			o.Dir = filepath.Join(t.TempDir(), "data")
+			copyCA(t, a, o.Dir)
+			a.Pando(t, "restore", from, "--data-dir", o.Dir)
+			joiner := managed.Join(t, "old", revoked)
+			joiner.AwaitLog(t, "cannot join yet")
+			m := managed.Launch(t, o)
+			if status := firstVerdict(t, m, kept); status != http.StatusForbidden {
+				t.Fatalf("an old token got the status %d", status)
+			}
+			joiner.Exits(t, 1, "unknown to the cluster")
+			managed.Join(t, "new", m.Token(t)).Await(t)
+		})
+	}
+}
+
+func TestJoinerOutlastsARestart(t *testing.T) {
+	t.Parallel()
+	a := managed.Start(t, 1)[0]
+	token := a.Token(t)
+	a.Stop()
+	b := managed.Join(t, "b", token)
+	b.AwaitLog(t, "cannot join yet")
+	a.Restart(t)
+	b.Await(t)
 }
 
 func TestRestoreOfAnOpenCluster(t *testing.T) {

@@ -82,7 +82,7 @@ func (s *Service) admitCertified(ctx context.Context, asks application, joiner *
 		return nil, err
 	}
 	if !s.Secured(v) {
-		return nil, errors.New("it is still starting")
+		return nil, errStarting
 	}
 	joiner.User = "restore"
 	place, err := s.addMember(traffic.WithClient(ctx, joiner), asks, joiner.Address)

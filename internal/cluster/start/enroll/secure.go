@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"go.uber.org/zap"
@@ -12,8 +13,11 @@ import (
 
 const securedKey = "secured"
 
-// Secured reports whether this cluster has completed Secure. Until then no client may connect. A
-// restored backup has the record of another cluster.
+// errStarting makes a joiner retry until the cluster is Secured.
+var errStarting = errors.New("it is still starting")
+
+// Secured reports whether this cluster has completed Secure. Until then no client may connect, and
+// no machine may join. A restored backup has the record of another cluster.
 func (s *Service) Secured(v *store.View) bool {
 	if !s.secured.Load() {
 		if cluster, _ := read[uint64](v, clusterTable, securedKey); cluster == s.o.Member.ClusterID() {

@@ -16,6 +16,13 @@ import (
 
 // founder returns the Service of a new cluster, and a token of it.
 func founder(t *testing.T) (*inprocess.Member, *Service, *Token) {
+	m, s, token := unsecured(t)
+	inprocess.Must(t, s.write(t.Context(), m.View(), clusterTable, securedKey, m.ClusterID()))
+	return m, s, token
+}
+
+// unsecured is founder before Secure has run. A restored cluster starts in that state.
+func unsecured(t *testing.T) (*inprocess.Member, *Service, *Token) {
 	m := inprocess.Serving(t, "--init", "--election-timeout", "50")
 	identity, err := Open(Setup{Config: m.Config, Hosts: func() []string { return nil }, Logger: m.Log})
 	inprocess.Must(t, err)
@@ -66,5 +73,20 @@ func TestRefusedTokenChangesNothing(t *testing.T) {
 		if !refusesToken(err) || !strings.Contains(err.Error(), why) || m.View().Index != before {
 			t.Errorf("%s: %v; the index went from %d to %d", why, err, before, m.View().Index)
 		}
+	}
+}
+
+func TestNoTokenCountsUntilTheClusterIsSecured(t *testing.T) {
+	m, s, token := unsecured(t)
+	inprocess.Must(t, s.write(t.Context(), m.View(), clusterTable, securedKey, m.ClusterID()+1))
+	before := m.View().Index
+	if _, err := apply(t, s, token, "m2"); peer.StatusOf(err) != http.StatusServiceUnavailable {
+		t.Errorf("a joiner is not told to retry: %v", err)
+	}
+	if m.View().Index != before {
+		t.Errorf("the index went from %d to %d", before, m.View().Index)
+	}
+	if _, err := s.CheckDestination("m2", inprocess.URLs(2), token.Secret[:], "127.0.0.1"); err == nil {
+		t.Error("the token lets a damaged member move")
 	}
 }

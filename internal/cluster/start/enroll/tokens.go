@@ -145,9 +145,13 @@ func (s *Service) tokenWith(secret []byte) *Token {
 	return t
 }
 
-// checkToken says why a token does not count.
+// checkToken says why a token does not count. No token counts before Secure has dropped the tokens
+// of a restored backup.
 func (s *Service) checkToken(t *Token) error {
 	const advice = ". Get a new one with `pando token` on a member"
+	if !s.Secured(s.o.Member.View()) {
+		return errStarting
+	}
 	switch r, _ := read[TokenRecord](s.o.Member.View(), tokenTable, t.ID()); {
 	case subtle.ConstantTimeCompare([]byte(r.Hash), []byte(t.hash())) == 0:
 		return refuse(http.StatusForbidden, "the token is wrong: it is unknown to the cluster"+advice)
