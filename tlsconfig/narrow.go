@@ -1,22 +1,40 @@
 package tlsconfig
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
 )
 
-// revoked are certificates that no longer count, by issuer and serial number.
-type revoked map[string]bool
+// revoked are certificates that no longer count.
+type revoked map[revocation]bool
 
-func revocation(issuer []byte, serial fmt.Stringer) string { return string(issuer) + serial.String() }
+// revocation identifies a certificate by the caName of its issuer, and by its serial number.
+type revocation struct{ issuer, serial string }
+
+func (r revoked) has(c *x509.Certificate) bool {
+	return r[revocation{caName(c.Issuer), c.SerialNumber.String()}]
+}
+
+// caName is the same for all spellings of a CA's name. Programs that write revocation lists change
+// the types of the name's strings, reorder its parts, and drop the parts that pkix.Name has no field
+// for, such as the e-mail address. RFC 5280 also ignores case and extra spaces.
+func caName(n pkix.Name) string {
+	var parts []string
+	for _, part := range slices.Concat(n.ToRDNSequence()...) {
+		words := strings.Fields(strings.ToLower(fmt.Sprint(part.Value)))
+		parts = append(parts, fmt.Sprintf("%s=%q", part.Type, words))
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, ",")
+}
 
 // narrowedError refuses a certificate that the authorities vouch for.
 type narrowedError struct{ advice }
@@ -37,8 +55,9 @@ func parseRevoked(f file, text []byte) (*revoked, []*x509.RevocationList, error)
 		if err != nil {
 			return nil, nil, f.wrong("%w", err)
 		}
+		issuer := caName(list.Issuer)
 		for _, c := range list.RevokedCertificateEntries {
-			all[revocation(list.RawIssuer, c.SerialNumber)] = true
+			all[revocation{issuer, c.SerialNumber.String()}] = true
 		}
 		lists = append(lists, list)
 	}
@@ -73,7 +92,7 @@ func parseList(der []byte) (*x509.RevocationList, error) {
 	if _, err := asn1.Unmarshal(old.Signed.Issuer.FullBytes, &issuer); err != nil {
 		return nil, err
 	}
-	list = &x509.RevocationList{RawIssuer: old.Signed.Issuer.FullBytes, NextUpdate: old.Signed.NextUpdate}
+	list = &x509.RevocationList{NextUpdate: old.Signed.NextUpdate}
 	list.Issuer.FillFromRDNSequence(&issuer)
 	for _, c := range old.Signed.Revoked {
 		entry := x509.RevocationListEntry{SerialNumber: c.SerialNumber}
@@ -115,7 +134,8 @@ func (s *Source) remarkList(f file, list *x509.RevocationList) {
 			zap.String("file", f.path), issuer, zap.Time("next_update", list.NextUpdate))
 	}
 	t := s.trust()
-	if t.authorities != nil && !slices.ContainsFunc(t.authorities, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, list.RawIssuer) }) {
+	isIssuer := func(c *x509.Certificate) bool { return caName(c.Subject) == caName(list.Issuer) }
+	if t.authorities != nil && !slices.ContainsFunc(t.authorities, isIssuer) {
 		s.log.Warn("the revocation list of the "+s.o.Port+" port was not issued by a CA in "+t.flag+": unless it is by an intermediate one, it revokes nothing",
 			zap.String("file", f.path), issuer)
 	}
@@ -152,7 +172,7 @@ func (s *Source) checkPeer(state tls.ConnectionState) error {
 	all := *s.revoked.get()
 	var first *x509.Certificate
 	for _, chain := range state.VerifiedChains {
-		i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return all[revocation(c.RawIssuer, c.SerialNumber)] })
+		i := slices.IndexFunc(chain, all.has)
 		if i < 0 {
 			return nil
 		}

@@ -1,12 +1,18 @@
 package tlsconfig
 
 import (
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"math/big"
 	"os"
 	"testing"
 
 	"pando/test/harness/certs"
 )
+
+func issuedBy(ca string, serial int64) *x509.Certificate {
+	return &x509.Certificate{Issuer: pkix.Name{CommonName: ca}, SerialNumber: big.NewInt(serial)}
+}
 
 func TestRevocationListOfVersion1(t *testing.T) {
 	dir, ca := t.TempDir(), certs.Make(t, certs.Odd{Name: "ca"})
@@ -20,7 +26,7 @@ func TestRevocationListOfVersion1(t *testing.T) {
 			t.Fatal(err)
 		}
 		all, lists, err := parseRevoked(file{"client-crl-file", name}, text)
-		if err != nil || lists[0].Issuer.CommonName != "ca" || !(*all)[revocation(lists[0].RawIssuer, big.NewInt(42))] {
+		if err != nil || lists[0].Issuer.CommonName != "ca" || !all.has(issuedBy("ca", 42)) {
 			t.Errorf("%s: %v, %v", name, all, err)
 		}
 	}
