@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -43,11 +44,15 @@ func (e *narrowedError) Error() string {
 	return "tls: the certificate is valid, but not allowed"
 }
 
-// parseRevoked reads revocation lists: any number of PEM blocks, or one in DER, as authorities publish them.
+// parseRevoked reads revocation lists: any number of them, either in PEM or in DER.
 func parseRevoked(f file, text []byte) (*revoked, []*x509.RevocationList, error) {
 	blocks, err := f.find(text, "a revocation list ("+listBlock+")", isList)
 	if err != nil {
 		return nil, nil, err
+	}
+	const bitString = 0x03 // each list in DER has this byte, and no text has it
+	if plain := unwrap(text); bytes.Contains(plain, beginPEM) && slices.Contains(plain, bitString) {
+		return nil, nil, f.wrong("mixes PEM and DER: convert each list in DER with `openssl crl -inform DER`")
 	}
 	all, lists := revoked{}, []*x509.RevocationList(nil)
 	for _, b := range blocks {

@@ -90,7 +90,7 @@ func fromUTF16(text []byte) []byte {
 	return []byte(string(utf16.Decode(units)))
 }
 
-// fromDER makes blocks of what is in DER: certificates, one behind the other, or a key or a revocation list.
+// fromDER makes blocks of what is in DER: certificates, revocation lists, or one key.
 func fromDER(text []byte) []*pem.Block {
 	if certs, err := x509.ParseCertificates(text); err == nil && len(certs) > 0 {
 		var all []*pem.Block
@@ -108,8 +108,23 @@ func fromDER(text []byte) []*pem.Block {
 	if _, err := x509.ParseECPrivateKey(text); err == nil {
 		return []*pem.Block{{Type: "EC PRIVATE KEY", Bytes: text}}
 	}
-	if _, err := parseList(text); err == nil {
-		return []*pem.Block{{Type: listBlock, Bytes: text}}
+	return listsFromDER(text)
+}
+
+// listsFromDER splits revocation lists that `cat` has joined. It returns nil if one of them is damaged.
+func listsFromDER(text []byte) (all []*pem.Block) {
+	const sequence = "\x30" // the first byte of a list
+	for bytes.HasPrefix(text, []byte(sequence)) {
+		var list asn1.RawValue
+		rest, err := asn1.Unmarshal(text, &list)
+		if err != nil {
+			return nil
+		}
+		if _, err := parseList(list.FullBytes); err != nil {
+			return nil
+		}
+		all = append(all, &pem.Block{Type: listBlock, Bytes: list.FullBytes})
+		text = bytes.TrimLeft(rest, " \r\n")
 	}
-	return nil
+	return all
 }
