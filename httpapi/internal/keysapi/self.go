@@ -39,6 +39,7 @@ type self struct {
 
 // ServeSelf answers as the keys API does for the keys that are mapped to the client's address. Keys begin with the NAME there.
 func (h *Handler) ServeSelf(w http.ResponseWriter, r *http.Request) {
+	w.Header()["Cache-Control"] = noStore // a cache would give one machine's keys to another
 	q := h.newRequest(w, r, selfRoute)
 	q.client = h.gate.Count(r, "")
 	if err := q.answerSelf(); err != nil {
@@ -110,23 +111,33 @@ func prefersText(r *http.Request) (text bool) {
 	return text
 }
 
-// originOf is the address that a request is from. A proxy that is trusted speaks for others: the last address in its list that is no
-// such proxy counts.
+// originOf is the address that a request is from. A trusted proxy speaks for others, so the last
+// address in its list that is no such proxy counts. If the proxy speaks for a client whose address
+// cannot be read, the result is the zero address, to which nothing is mapped.
 func originOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
-	ip, _ := netip.ParseAddr(wire.ClientAddress(r)) // the zero address has nothing
-	ip = ip.Unmap()
 	forwarded := strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")
-	for _, text := range slices.Backward(forwarded) {
+	if r.Header["X-Forwarded-For"] == nil && r.Header["Forwarded"] != nil {
+		forwarded = []string{"unknown"} // the header Forwarded is not read, but it shows that there is a client
+	}
+	ip := addressIn(wire.ClientAddress(r))
+	for _, entry := range slices.Backward(forwarded) {
 		if !slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(ip) }) {
 			break
 		}
-		before, err := netip.ParseAddr(strings.TrimSpace(text))
-		if err != nil {
-			break
+		if entry = strings.TrimSpace(entry); entry != "" {
+			ip = addressIn(entry)
 		}
-		ip = before.Unmap()
 	}
 	return ip
+}
+
+// addressIn reads an address with or without a port. Any other text gives the zero address.
+func addressIn(text string) netip.Addr {
+	if withPort, err := netip.ParseAddrPort(text); err == nil {
+		return withPort.Addr().Unmap()
+	}
+	ip, _ := netip.ParseAddr(strings.Trim(text, "[]"))
+	return ip.Unmap()
 }
 
 // whoIs reads the mapping for an address.

@@ -83,10 +83,60 @@ func TestSelfBehindProxies(t *testing.T) {
 		{"10.9.0.1", "10.0.0.2, 10.0.0.1", "80"}, // whatever a client says of itself
 		{"10.0.0.2", "10.0.0.1", "81"},
 		{"10.9.0.1", "", "81"},
+		{"10.9.0.1", "10.0.0.1:5000", "80"},
+		{"10.9.0.1", "[::ffff:10.0.0.1]:5000, 10.9.0.2:6000", "80"},
+		{"10.9.0.1", "[::ffff:10.0.0.1]", "80"},
+		{"10.9.0.1", "10.0.0.1, , 10.9.0.2,", "80"},
+		{"10.9.0.1", "unknown, 10.0.0.1", "80"},
+		{"10.0.0.1", "unknown", "80"},
 	} {
 		w := ask(g, c.from, "/v2/self/host/port", "X-Forwarded-For", c.forwarded)
 		if !strings.Contains(w.Body.String(), `"value":"`+c.port+`"`) {
 			t.Errorf("%s for %q: %s, want %s", c.from, c.forwarded, w.Body, c.port)
+		}
+	}
+}
+
+// A client that a trusted proxy cannot name gets neither the proxy's keys, nor those that it claims.
+func TestSelfMapsNothingToAnUnreadableAddress(t *testing.T) {
+	g := mapped(t)
+	for _, header := range [][]string{
+		{"X-Forwarded-For", "unknown"},
+		{"X-Forwarded-For", "unix:"},
+		{"X-Forwarded-For", "10.0.0.1, unknown"},
+		{"X-Forwarded-For", "10.0.0.1, web1.example:80, 10.9.0.2"},
+		{"Forwarded", "for=10.0.0.1"},
+	} {
+		if w := ask(g, "10.9.0.1", "/v2/self/host/port", header...); w.Code != http.StatusNotFound {
+			t.Errorf("%q: %d %s", header, w.Code, w.Body)
+		}
+		if w := ask(g, "10.9.0.1", "/v2/self", header...); strings.Contains(w.Body.String(), "host") {
+			t.Errorf("%q lists %s", header, w.Body)
+		}
+	}
+	if w := ask(g, "10.9.0.1", "/v2/self/host/port"); w.Code != http.StatusOK {
+		t.Errorf("the proxy's own request: %d %s", w.Code, w.Body)
+	}
+}
+
+func TestSelfIsNeverCached(t *testing.T) {
+	g := mapped(t)
+	address := g.Listen(t)
+	for _, c := range []struct{ target, accept, want string }{
+		{"/v2/self", "*/*", "no-store"},
+		{"/v2/self/host/port", "*/*", "no-store"},
+		{"/v2/self/host/port", "text/plain", "no-store"},
+		{"/v2/self/unmapped", "*/*", "no-store"},
+		{"/v2/self/host?wait=true", "*/*", "no-store"},
+		{"/v2/self/host?wait=true&recursive=true&waitIndex=1", "*/*", "no-store"},
+		{"/v2/self/host?wait=true&stream=true", "*/*", "no-store"},
+		{"/v2/self/host?wait=true", "text/event-stream", "no-cache"},
+		{"/v2/keys/motd", "*/*", ""},
+	} {
+		conn := apitest.Dial(t, address)
+		conn.Send("GET " + c.target + " HTTP/1.1\r\nHost: localhost\r\nAccept: " + c.accept + "\r\n\r\n")
+		if got := conn.Answer("GET").Header.Get("Cache-Control"); got != c.want {
+			t.Errorf("%+v: Cache-Control is %q", c, got)
 		}
 	}
 }
