@@ -101,6 +101,9 @@ func (p Place) Parse(text string) (string, error) {
 		return "", &Error{"URL must not contain a path: " + text, u.Scheme + "://" + u.Host}
 	}
 	u.Path, u.RawPath = "", ""
+	if _, err := url.Parse(u.String()); err != nil { // net/url escapes some zones in a way that it cannot read
+		return "", err
+	}
 	return u.String(), nil
 }
 

@@ -81,7 +81,8 @@ func TestLists(t *testing.T) {
 
 // FuzzParse: the spelling that comes back is the one that is made of it again, or members would not agree.
 func FuzzParse(f *testing.F) {
-	for _, text := range []string{"http://a:1/", "[::1]:2", "http://::1:3", "fe80::1%eth0:1", "http://u:p@a:1?q#f", "http:a:1", "http://[::ffff:1.2.3.4]:1"} {
+	for _, text := range []string{"http://a:1/", "[::1]:2", "http://::1:3", "fe80::1%eth0:1", "http://u:p@a:1?q#f", "http:a:1", "http://[::ffff:1.2.3.4]:1",
+		"http://[::1%é]:2379"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
