@@ -24,7 +24,8 @@ func (r recorded) Read(p []byte) (int, error) { return r.sent.Read(p[:min(len(p)
 // replay reads frames through a conn, so many bytes at a time.
 func replay(t *testing.T, b *budget.Budget, frames []byte, piece int) (c *conn, read []byte) {
 	pipe, _ := net.Pipe()
-	s := &Server{options: Options{Budget: b, MessageBytes: 1 << 20}, life: t.Context()}
+	o := Options{Budget: b, MessageBytes: 1 << 20, Oversized: func(string, int64) {}}
+	s := &Server{options: o, life: t.Context()}
 	c = s.newConn(recorded{pipe, bytes.NewReader(append([]byte(http2.ClientPreface), frames...)), piece})
 	for p := make([]byte, 32<<10); ; {
 		n, err := c.Read(p)
@@ -112,6 +113,7 @@ func TestClientThatIgnoresFlowControlIsCut(t *testing.T) {
 func FuzzFrames(f *testing.F) {
 	f.Add(threeStreams(), uint8(8))
 	f.Add([]byte{0, 0, 1, 0, 8, 0, 0, 0, 1, 255, 1}, uint8(0)) // more padding than frame
+	f.Add([]byte{0, 0, 0, 1, 0, 0, 0, 0, 1, 0, 0, 5, 0, 0, 0, 0, 0, 1, 0, 1, 0, 0, 0}, uint8(99)) // a message of 16 MiB
 	f.Fuzz(func(t *testing.T, frames []byte, piece uint8) {
 		b := budget.New(budget.Options{Memory: 200_000})
 		c, _ := replay(t, b, frames, 1+int(piece))
