@@ -177,13 +177,8 @@ conformance-etcd34: ## the same cases against Debian's etcd 3.4: they have to ho
 	@test/harness/install/with.sh "the cases against etcd 3.4" test/harness/install/etcd34.sh go run ./test/conformance/cmd/conformance
 
 .PHONY: fuzz
-fuzz: ## every fuzz target for FUZZTIME
-	@for package in $$(go list ./...); do \
-		for target in $$(go test -list '^Fuzz' "$$package" | grep '^Fuzz'); do \
-			echo "$$package $$target"; \
-			go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" || exit 1; \
-		done; \
-	done
+fuzz: ## every fuzz target (or those that match FUZZ) for FUZZTIME; lists the failures at the end
+	@test/harness/fuzz.sh '$(FUZZTIME)' '$(FUZZ)'
 
 # docs/dev/dependencies.md says why these modules stay at the versions that other modules require.
 HELD_MODULES = go.etcd.io/raft/v3 go.etcd.io/bbolt github.com/olekukonko/ll github.com/spf13/pflag github.com/dustin/go-humanize
