@@ -11,6 +11,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"pando/config"
 	"pando/internal/backups/offsite"
@@ -18,6 +19,7 @@ import (
 	"pando/internal/history/recent"
 	"pando/internal/host"
 	"pando/internal/logs/logmark"
+	"pando/internal/logs/spool"
 	"pando/process"
 	"pando/raft"
 	"pando/server"
@@ -46,6 +48,7 @@ func serve(p *program, args []string) int {
 	log, setLevel := process.NewLogger(cfg)
 	log, _ = recent.Attach(log) // the server takes the list over, with the warnings about the settings
 	defer func() { _ = log.Sync() }()
+	zap.RedirectStdLog(log) // net/http's client logs there, for example a response that nobody has asked for
 	log.Info("starting Pando "+config.Version, zap.String("name", cfg.Name), logmark.Routine)
 	for _, n := range cfg.Notes {
 		log.Log(n.Level, n.Text, markOf(n))
@@ -61,7 +64,9 @@ func serve(p *program, args []string) int {
 	case err != nil:
 		log.Error("fatal", zap.Error(err))
 		if cfg.LogLevel > zap.ErrorLevel { // the reason for an exit is told at every level
-			fmt.Fprintln(p.errOut, "fatal:", err)
+			errOut := spool.New(zapcore.AddSync(p.errOut), spool.Options{})
+			fmt.Fprintln(errOut, "fatal:", err)
+			_ = errOut.Sync()
 		}
 		return 1
 	}

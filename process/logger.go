@@ -12,6 +12,8 @@ import (
 
 // NewLogger writes to where the configuration says, as lines for people or as JSON. setLevel changes what is logged
 // while it runs, by etcd's name for the level.
+//
+// A blocked output does not block the logger. Its lines wait in a queue, so call Sync before the process exits.
 func NewLogger(cfg *config.Config) (log *zap.Logger, setLevel func(name string) bool) {
 	ec := zap.NewProductionEncoderConfig()
 	ec.EncodeTime = zapcore.TimeEncoderOfLayout("2006-01-02 15:04:05.000000")
@@ -25,8 +27,9 @@ func NewLogger(cfg *config.Config) (log *zap.Logger, setLevel func(name string) 
 	}
 	levels := &logLevels{}
 	levels.set(cfg.LogLevel, cfg.PackageLevels)
-	out, problems := openLog(cfg)
-	log = zap.New(&levelled{zapcore.NewCore(enc(ec), out, zapcore.DebugLevel), levels})
+	outputs, problems := openLog(cfg, enc(ec))
+	core := zapcore.NewCore(enc(ec), zapcore.NewMultiWriteSyncer(outputs.all...), zapcore.DebugLevel)
+	log = zap.New(&levelled{core, levels}, zap.ErrorOutput(outputs.stderr))
 	for _, err := range problems {
 		log.Warn(err.Error())
 	}

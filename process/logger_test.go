@@ -1,12 +1,15 @@
 package process
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"pando/config"
+	"pando/test/harness/must"
 )
 
 // TestLogRotation: a full file is put aside, and the number of old ones is limited.
@@ -29,5 +32,55 @@ func TestLogRotation(t *testing.T) {
 	}
 	if all, err := os.ReadDir(filepath.Join(dir, "logs")); err != nil || len(all) < 2 {
 		t.Errorf("%d files, %v", len(all), err)
+	}
+}
+
+// TestBlockedOutput: a pipe that nobody reads holds up neither the logger nor the next output. Once
+// the pipe is read, every line is either there or counted, in the format of the log.
+func TestBlockedOutput(t *testing.T) {
+	pipe, file := filepath.Join(t.TempDir(), "pipe"), filepath.Join(t.TempDir(), "file")
+	must.Succeed(t, syscall.Mkfifo(pipe, 0o600))
+	reader, err := os.OpenFile(pipe, os.O_RDWR, 0)
+	must.Succeed(t, err)
+	defer reader.Close()
+	cfg, err := config.Parse([]string{"--log-outputs", pipe + "," + file, "--log-format=json", "--log-level=error"})
+	must.Succeed(t, err)
+	log, _ := NewLogger(cfg)
+	const lines = 3000
+	for range lines - 1 {
+		log.Error(strings.Repeat("x", 1000))
+	}
+	log.Error("last")
+	must.Succeed(t, log.Sync())
+	if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), `"last"`) {
+		t.Errorf("the file lacks the last line: %v", err)
+	}
+
+	written, counted := 0, 0
+	for decoder, last := json.NewDecoder(reader), false; !last; {
+		var line struct {
+			Level, Msg string
+			Lines      int
+		}
+		must.Succeed(t, decoder.Decode(&line))
+		if line.Level == "error" {
+			written++
+		}
+		counted += line.Lines
+		last = line.Msg == "last"
+	}
+	if counted == 0 || written+counted != lines {
+		t.Errorf("of %d lines, %d are written and %d are counted", lines, written, counted)
+	}
+}
+
+func BenchmarkLogToAFile(b *testing.B) {
+	cfg, err := config.Parse([]string{"--log-outputs", filepath.Join(b.TempDir(), "log")})
+	if err != nil {
+		b.Fatal(err)
+	}
+	log, _ := NewLogger(cfg)
+	for b.Loop() {
+		log.Info("a line of an ordinary length, which says what has happened to a member of the cluster")
 	}
 }

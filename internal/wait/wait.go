@@ -33,6 +33,22 @@ func For[T any](ctx context.Context, c <-chan T) bool {
 	}
 }
 
+// AtMost runs a call that cannot be interrupted, such as a write to a hung disk, and reports whether
+// the call has returned within limit. Otherwise the call continues in a goroutine of its own.
+func AtMost(limit time.Duration, call func()) bool {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		call()
+	}()
+	select {
+	case <-done:
+		return true
+	case <-time.After(limit):
+		return false
+	}
+}
+
 // Send waits until c takes v. It returns false if ctx ends first.
 func Send[T any](ctx context.Context, c chan<- T, v T) bool {
 	select {
