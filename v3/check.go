@@ -30,11 +30,12 @@ func malformed(request keyed) error {
 	return nil
 }
 
-// checkTxn refuses a transaction that is too large, has a malformed part, or writes a key twice.
-// most is Options.TxnOps.
+// checkTxn refuses a transaction that is too large, has a malformed part, scans a key too often, or
+// writes a key twice. most is Options.TxnOps.
 func checkTxn(r *pb.TxnRequest, most int) error {
 	root := &step{txn: r}
 	var writes []*step
+	var scans []ranged
 	for todo := []*step{root}; len(todo) > 0; {
 		s := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]
@@ -44,6 +45,9 @@ func checkTxn(r *pb.TxnRequest, most int) error {
 			}
 			if s.kind() != stepReads {
 				writes = append(writes, s)
+			}
+			if scan, ok := s.request.(ranged); ok && len(scan.GetRangeEnd()) > 0 {
+				scans = append(scans, scan)
 			}
 			continue
 		}
@@ -55,8 +59,12 @@ func checkTxn(r *pb.TxnRequest, most int) error {
 			if err := malformed(c); err != nil {
 				return err
 			}
+			scans = append(scans, c)
 		}
 		todo = s.push(s.push(todo, s.txn.Failure), s.txn.Success)
+	}
+	if overlapMoreThan(scans, listsOfTxn*int64(most)) {
+		return rpctypes.ErrGRPCTooManyOps
 	}
 	if writesTwice(root, writes) {
 		return rpctypes.ErrGRPCDuplicateKey

@@ -11,6 +11,7 @@
 //	propose.go        the way of a write into the log
 //	rangestream.go    ranges that are sent in parts
 //	check.go          which requests are refused before they are proposed
+//	overlap.go        transactions that scan a key too often
 //	twice.go          transactions that write a key twice
 //	watch.go          watches
 //	watchfeed.go      their events, and pausing them while a client does not read

@@ -167,7 +167,7 @@ func TestLargeListsWork(t *testing.T) {
 func TestComparisonsOfAStrangerAreNotApplied(t *testing.T) {
 	compares := slices.Repeat([]*pb.Compare{{Key: allBig.Key, RangeEnd: allBig.RangeEnd}}, 30)
 	nested := &pb.RequestOp{Request: &pb.RequestOp_RequestTxn{RequestTxn: &pb.TxnRequest{Compare: compares}}}
-	costly := &pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{nested}, 30)}
+	costly := &pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{nested}, 12)} // as many as are allowed
 	eachWay(t, func(t *testing.T, w way) {
 		g := newRig(t, w, small)
 		g.fill(2)
