@@ -130,7 +130,7 @@ func (s *Session) chooseCluster() (chosen clusterSetting) {
 func (s *Session) FindEndpoints() ([]string, error) {
 	switch chosen := s.chooseCluster(); {
 	case chosen.isDomain:
-		return lookUp(chosen.value, s.insecureDiscovery || s.Etcdctl)
+		return lookUp(chosen.value, s.Variable("DISCOVERY_SRV_NAME"), s.usesPlainRecords())
 	case chosen.value != "":
 		return SplitURLs(chosen.value), nil
 	}
@@ -149,15 +149,33 @@ func SplitURLs(text string) []string {
 	return all
 }
 
-// lookUp asks DNS for the client URLs of the members of a domain: those with TLS and, if insecure, the others.
-func lookUp(domain string, insecure bool) ([]string, error) {
+// usesPlainRecords reports whether the SRV records of members without TLS count. They always do in
+// etcdctl 2.3. Later v2 clients take any value of the variable for true, and the v3 client parses it.
+func (s *Session) usesPlainRecords() bool {
+	if s.Etcdctl {
+		return true
+	}
+	if s.Given["insecure-discovery"] {
+		return s.insecureDiscovery
+	}
+	text := s.Variable("INSECURE_DISCOVERY")
+	on, err := strconv.ParseBool(text)
+	return on || (err != nil && text != "")
+}
+
+// lookUp asks DNS for the client URLs of the members of a domain: those with TLS and, if insecure, the
+// others. The suffix tells the clusters of one domain apart, and may be empty.
+func lookUp(domain, suffix string, insecure bool) ([]string, error) {
+	if suffix != "" {
+		suffix = "-" + suffix
+	}
 	var found []string
 	var failures []error
 	for _, service := range []struct{ name, scheme string }{{"etcd-client-ssl", "https"}, {"etcd-client", "http"}} {
 		if service.scheme == "http" && !insecure {
 			continue
 		}
-		_, records, err := net.LookupSRV(service.name, "tcp", domain)
+		_, records, err := net.LookupSRV(service.name+suffix, "tcp", domain)
 		if err != nil {
 			failures = append(failures, err)
 		}
