@@ -45,9 +45,13 @@ func (p *program) afterClientFlags(args []string) (code int, handled bool) {
 // noteIgnoredEndpoints says if a variable of the client names none of the addresses that a command
 // uses. Obeying the variable would send a container's health check, or a script's load, elsewhere.
 func (p *program) noteIgnoredEndpoints(addresses ...string) {
-	if name := variableForOtherServer(addresses...); name != "" {
-		fmt.Fprintf(p.errOut, "note: this command goes to the server on this machine, and ignores %s. "+
-			"To use it, add --endpoints \"$%[1]s\"\n", name)
+	const note = "note: this command goes to the server on this machine, and ignores "
+	switch name := variableForOtherServer(addresses...); name {
+	case "":
+	case "ETCDCTL_DISCOVERY_SRV":
+		fmt.Fprintf(p.errOut, note+"%s. To reach other servers, give --endpoints\n", name)
+	default:
+		fmt.Fprintf(p.errOut, note+"%s. To use it, add --endpoints \"$%[1]s\"\n", name)
 	}
 }
 
@@ -57,6 +61,7 @@ func variableForOtherServer(addresses ...string) string {
 		"localhost:", "127.0.0.1:", "0.0.0.0:", "127.0.0.1:").Replace
 	for _, name := range []string{
 		"PANDO_ENDPOINTS", "PANDO_ENDPOINT", "ETCDCTL_ENDPOINTS", "ETCDCTL_ENDPOINT", "ETCDCTL_PEERS",
+		"ETCDCTL_DISCOVERY_SRV",
 	} {
 		named := bare(os.Getenv(name))
 		same := func(address string) bool { return bare(address) == named }

@@ -94,10 +94,15 @@ func (c *onMember) member() (*enroll.Local, error) {
 	return m, err
 }
 
+// withMember calls do with the member on this machine. It says so if the client would go elsewhere.
 func (c *onMember) withMember(do func(*enroll.Local) error) error {
 	m, err := c.member()
 	if err != nil {
 		return err
+	}
+	if name := variableForOtherServer(m.Endpoint); name != "" && c.dataDir+c.name+c.configFile == "" {
+		fmt.Fprintf(c.errOut, "note: this command works only on this machine, so it uses the member at %s, "+
+			"whatever %s says\n", m.Endpoint, name)
 	}
 	return do(m)
 }

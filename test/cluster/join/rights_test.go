@@ -44,3 +44,17 @@ func TestOnlyPrefixesChangeTheRightsOfACertificate(t *testing.T) {
 	expect(t, http.StatusUnauthorized, app, http.MethodGet, keys+"/app/k", "")
 	fails(t, m, "root may do everything", "cert", "root", "--out", "-", "--allow-read", "/")
 }
+
+// A variable cannot send `pando token` to another cluster, so the command says where it has gone.
+func TestTokenSaysThatItStaysOnThisMachine(t *testing.T) {
+	t.Parallel()
+	m := managed.Start(t, 1)[0]
+	for endpoint, noted := range map[string]bool{m.Endpoint: false, "https://other.invalid:2379": true} {
+		cmd := m.Command(t, "token", "list")
+		cmd.Env = append(cmd.Env, "ETCDCTL_ENDPOINTS="+endpoint)
+		out, err := cmd.CombinedOutput()
+		if err != nil || strings.Contains(string(out), "whatever ETCDCTL_ENDPOINTS says") != noted {
+			t.Errorf("with %s: %v\n%s", endpoint, err, out)
+		}
+	}
+}
