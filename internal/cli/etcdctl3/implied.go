@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
+	"go.etcd.io/etcd/pkg/v3/cobrautl"
+
 	"pando/internal/cli/tlsvars"
 )
 
@@ -38,7 +41,8 @@ func Implied(args []string) bool {
 }
 
 // MainImplied is Main for a command line that is Implied. The same script may run v2 commands, so
-// v2's variables can name the server too. The script's author may also expect v2 keys in a snapshot.
+// v2's variables can name the server and the user too. The script's author may also expect v2 keys
+// in a snapshot.
 func MainImplied() int {
 	args := os.Args[1:]
 	namesServer := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") })
@@ -49,7 +53,14 @@ func MainImplied() int {
 	if endpoints != "" && !namesServer {
 		os.Setenv("ETCDCTL_ENDPOINTS", strings.ReplaceAll(endpoints, ";", ","))
 	}
-	useTLSVariablesOfV2(args)
+	f := globalFlags()
+	f.ParseErrorsAllowlist.UnknownFlags = true
+	_ = f.Parse(args) // etcd's client reports a wrong flag
+	useTLSVariablesOfV2(f)
+	if err := useLoginOfV2(f); err != nil {
+		fmt.Fprintln(os.Stderr, "Error:", err)
+		return cobrautl.ExitError
+	}
 	if slices.Contains(args, "snapshot") && slices.Contains(args, "save") {
 		fmt.Fprintln(os.Stderr, "Note: a snapshot has no v2 keys. `pando backup` saves the keys of both APIs.")
 	}
@@ -57,14 +68,14 @@ func MainImplied() int {
 }
 
 // useTLSVariablesOfV2 changes the environment. No implied command starts another program.
-func useTLSVariablesOfV2(args []string) {
-	f := globalFlags()
-	f.ParseErrorsAllowlist.UnknownFlags = true
-	_ = f.Parse(args) // etcd's client reports a wrong flag
+func useTLSVariablesOfV2(f *pflag.FlagSet) {
 	has := func(flag string) bool { return f.Changed(flag) || variableOf(flag) != "" }
 	endpoints, _ := f.GetStringSlice("endpoints")
 	if len(endpoints) == 0 {
 		endpoints = strings.Split(variableOf("endpoints"), ",")
+	}
+	if has("discovery-srv") {
+		endpoints = []string{"https://"} // each SRV record has a scheme, so the files cannot turn TLS on
 	}
 	fallback := tlsvars.V2.Fallback(tlsvars.Command{
 		Endpoints: endpoints,
@@ -80,4 +91,28 @@ func useTLSVariablesOfV2(args []string) {
 		os.Setenv("ETCDCTL_CERT", fallback.CertFile)
 		os.Setenv("ETCDCTL_KEY", fallback.KeyFile)
 	}
+}
+
+// useLoginOfV2 changes the environment too. A login of the v3 client outranks v2's login.
+func useLoginOfV2(f *pflag.FlagSet) error {
+	login := cmp.Or(os.Getenv("PANDO_USERNAME"), variableOf("username"))
+	file := cmp.Or(os.Getenv("PANDO_PASSWORD_FILE"), variableOf("password-file"))
+	// etcd's client would warn of these variables, and print the password.
+	os.Unsetenv("ETCDCTL_USERNAME")
+	os.Unsetenv("ETCDCTL_PASSWORD_FILE")
+	hasOwn := f.Changed("user") || variableOf("user") != ""
+	switch command := f.Arg(0) + " " + f.Arg(1); {
+	case login == "" || hasOwn:
+		return nil
+	case command == "endpoint status" || command == "member list":
+		return nil // these commands have to work in an outage, and a login needs a quorum
+	case file != "":
+		password, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		name, _, _ := strings.Cut(login, ":")
+		login = name + ":" + strings.TrimRight(string(password), "\r\n")
+	}
+	return os.Setenv("ETCDCTL_USER", login)
 }

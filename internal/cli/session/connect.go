@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 
@@ -132,12 +131,42 @@ func (s *Session) FindEndpoints() ([]string, error) {
 	case chosen.isDomain:
 		return lookUp(chosen.value, s.Variable("DISCOVERY_SRV_NAME"), s.usesPlainRecords())
 	case chosen.value != "":
-		return SplitURLs(chosen.value), nil
+		return s.endpointsIn(chosen), nil
+	case s.impliesTLS(chosen):
+		return []string{"https://127.0.0.1:2379"}, nil
 	}
 	if m := s.localMember(); m != nil {
 		return []string{m.Endpoint}, nil
 	}
 	return client.DefaultEndpoints, nil
+}
+
+// endpointsIn returns the URLs of a setting. HOST:PORT means http, unless the variables of etcd's v3
+// client turn TLS on.
+func (s *Session) endpointsIn(chosen clusterSetting) []string {
+	all := SplitURLs(chosen.value)
+	for i, text := range all {
+		if !strings.Contains(text, "://") && s.impliesTLS(chosen) {
+			all[i] = "https://" + text
+		}
+	}
+	return all
+}
+
+// impliesTLS reports whether HOST:PORT means https. etcd's v3 client turns TLS on for any of its TLS
+// variables. They may be meant for another cluster, so here they count only together with that client's
+// endpoints, or with its password, which must not be sent in the clear.
+func (s *Session) impliesTLS(chosen clusterSetting) bool {
+	switch {
+	case s.Etcdctl:
+		return false
+	case tlsvars.V3DemandsTLS():
+		return true
+	case !tlsvars.V3.IsSet() && !tlsvars.V3SkipsVerification():
+		return false
+	}
+	inVariable := chosen.value != "" && !chosen.isFlag
+	return s.userOfV3() != "" || (s.V3 && inVariable)
 }
 
 // SplitURLs reads a list of URLs as the server's flags do. Blanks and semicolons separate them as well.
@@ -188,28 +217,6 @@ func lookUp(domain, suffix string, insecure bool) ([]string, error) {
 		return nil, fmt.Errorf("dns lookup errors: %w", errors.Join(failures...))
 	}
 	return found, nil
-}
-
-// credentials are those of --username, or of USERNAME in the environment. Without a password there one is asked for.
-func (s *Session) credentials() (name, password string, err error) {
-	given := cmp.Or(s.username, s.Variable("USERNAME"))
-	if given == "" {
-		return "", "", nil
-	}
-	name, password, complete := strings.Cut(given, ":")
-	file := s.passwordFile
-	passwordInFlag := s.username != "" && password != ""
-	if file == "" && (!passwordInFlag || s.Etcdctl) {
-		file = s.Variable("PASSWORD_FILE")
-	}
-	if file != "" {
-		text, err := os.ReadFile(file)
-		return name, strings.TrimRight(string(text), "\r\n"), err
-	}
-	if !complete {
-		password, err = s.AskPassword("Password: ")
-	}
-	return name, password, err
 }
 
 // tls reads the certificate files. It returns nil if none was named. For endpoints with TLS, the

@@ -13,6 +13,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/exit"
+	"pando/internal/cli/tlsvars"
 	"pando/internal/cli/v3conn"
 	"pando/internal/peers/peer"
 )
@@ -63,6 +64,9 @@ func (s *Session) HintAtTLS(ctx context.Context, failed error) string {
 		return "note: the server's" + invalid
 	case strings.Contains(text, "expired certificate"):
 		return "note: this client's" + invalid
+	case strings.Contains(text, "failed to verify certificate") && tlsvars.V3SkipsVerification():
+		return "note: this command always verifies the server, in spite of ETCDCTL_INSECURE_SKIP_TLS_VERIFY. " +
+			"Give the server's CA, or its self-signed certificate, as --ca-file"
 	}
 	if certificates, err := s.tls(); certificates != nil || err != nil {
 		return ""
@@ -94,6 +98,18 @@ func (s *Session) HintAtServerVariable(failed error) string {
 		}
 	}
 	return ""
+}
+
+// HintAtLoginOfV3 names a variable that may be meant for the v3 API alone, after a refusal by the v2 API.
+func (s *Session) HintAtLoginOfV3(failed error) string {
+	refused, ok := errors.AsType[*client.Error](failed)
+	if !ok || refused.Status != http.StatusUnauthorized {
+		return ""
+	}
+	if s.V3 || s.userOfV3() == "" {
+		return ""
+	}
+	return "note: this command has logged in as ETCDCTL_USER. If that is a user of v3 only, empty the variable for this command"
 }
 
 // AdviseOnFile names the setting that a file comes from. It may be a forgotten variable.

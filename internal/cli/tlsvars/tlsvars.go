@@ -7,7 +7,7 @@
 //   - Their CA is trusted in addition to the system's CAs, and never beside a command's own CA.
 //   - Their certificate is used only by a command without any TLS setting. Pando and etcd ask for a
 //     certificate only if they demand one, so such a command could not connect as another user.
-//   - They never turn TLS on, and a file that cannot be used causes only a warning.
+//   - They count only for endpoints with TLS, and a file that cannot be used causes only a warning.
 package tlsvars
 
 import (
@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pando/internal/endpoint"
@@ -29,6 +30,21 @@ var (
 	V2 = Spelling{"ETCDCTL_CA_FILE", "ETCDCTL_CERT_FILE", "ETCDCTL_KEY_FILE"}
 	V3 = Spelling{"ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY"}
 )
+
+// IsSet reports whether a variable of this spelling names a file.
+func (s Spelling) IsSet() bool { return os.Getenv(s.ca)+os.Getenv(s.cert)+os.Getenv(s.key) != "" }
+
+// V3DemandsTLS reports whether ETCDCTL_INSECURE_TRANSPORT is false.
+func V3DemandsTLS() bool {
+	insecure, err := strconv.ParseBool(os.Getenv("ETCDCTL_INSECURE_TRANSPORT"))
+	return err == nil && !insecure
+}
+
+// V3SkipsVerification reports whether ETCDCTL_INSECURE_SKIP_TLS_VERIFY is true.
+func V3SkipsVerification() bool {
+	skips, _ := strconv.ParseBool(os.Getenv("ETCDCTL_INSECURE_SKIP_TLS_VERIFY")) // false if it is not set
+	return skips
+}
 
 // Command says what a command has from its own flags and variables.
 type Command struct {

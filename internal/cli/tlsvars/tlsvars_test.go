@@ -26,8 +26,10 @@ func TestSessions(t *testing.T) {
 			set(user+"_KEY", pair.Key)
 		}
 		pair := ca.Sign(t, certs.Leaf{Name: "server"})
+		mutual := server.FreeAddr(t)
+		set("MUTUAL_ADDRESS", mutual)
 		set("MUTUAL", server.Start(t, server.Options{
-			TLS: ca.Client(pair), Client: server.FreeAddr(t),
+			TLS: ca.Client(pair), Client: mutual,
 			Args: pair.Flags("--client-cert-auth", "--trusted-ca-file", ca.File),
 		}).Endpoint)
 		plain := server.FreeAddr(t)

@@ -40,6 +40,7 @@ func TestClientsObeyTheVariablesOfDiscovery(t *testing.T) {
 		{[]string{blue}, "pando set --v3 --insecure-discovery key written", "written"},
 		{[]string{blue, "ETCDCTL_API=3"}, "etcdctl get key", "written"},
 		{[]string{green, "ETCDCTL_CA_FILE=" + ca.File}, "pando member list", "green"},
+		{[]string{green, "ETCDCTL_CA_FILE=" + ca.File}, "etcdctl member list -w simple", ", green,"},
 		{[]string{"ETCDCTL_DISCOVERY_SRV_NAME=red"}, "etcdctl member list", "dns lookup errors"},
 		{[]string{blue, "ETCDCTL_INSECURE_DISCOVERY=true"}, "pando member list", "blue"},
 		{[]string{"ETCDCTL_INSECURE_DISCOVERY=yes"}, "pando member list", "unnamed"},

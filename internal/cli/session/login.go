@@ -1,0 +1,51 @@
+package session
+
+import (
+	"cmp"
+	"os"
+	"strings"
+)
+
+// credentials are those of --username, or of the environment. Without a password there one is asked for.
+func (s *Session) credentials() (name, password string, err error) {
+	given := cmp.Or(s.username, s.Variable("USERNAME"), s.userOfV3())
+	if given == "" {
+		return "", "", nil
+	}
+	name, password, complete := strings.Cut(given, ":")
+	file := s.passwordFile
+	passwordInFlag := s.username != "" && password != ""
+	if file == "" && (!passwordInFlag || s.Etcdctl) {
+		file = s.Variable("PASSWORD_FILE")
+	}
+	switch {
+	case file != "":
+		text, err := os.ReadFile(file)
+		return name, strings.TrimRight(string(text), "\r\n"), err
+	case complete:
+		return name, password, nil
+	case s.passwordOfV3(name) != "":
+		return name, s.passwordOfV3(name), nil
+	case s.userOfV3() != "" && !s.V3:
+		return name, "", nil // v2 may need no password, and a prompt would take a script's input
+	}
+	password, err = s.AskPassword("Password: ")
+	return name, password, err
+}
+
+// userOfV3 returns ETCDCTL_USER if the command logs in with it. That is the variable of etcd's v3
+// client. Scripts for etcd's v2 client may rely on it not to count there.
+func (s *Session) userOfV3() string {
+	if s.Etcdctl || cmp.Or(s.username, s.Variable("USERNAME")) != "" {
+		return ""
+	}
+	return s.Variable("USER")
+}
+
+// passwordOfV3 returns ETCDCTL_PASSWORD, unless it belongs to another user.
+func (s *Session) passwordOfV3(name string) string {
+	if s.Etcdctl || cmp.Or(s.Variable("USER"), name) != name {
+		return ""
+	}
+	return s.Variable("PASSWORD")
+}
