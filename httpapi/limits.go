@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	stdlog "log"
 	"net/http"
 	"time"
 
@@ -50,12 +51,12 @@ func DefaultLimits() Limits {
 // handler runs. It speaks HTTP/1, as etcd 2.3 does, and HTTP/2 with clients that ask for it in the
 // TLS handshake. It never ends a watch: once it has read a request, nothing has a deadline but the
 // body of a long listing, and writes to an HTTP/2 client that reads nothing. Errors of connections
-// are logged at debug level, because clients cause them.
+// are logged at debug level, because clients cause them. A handler's panic is logged as an error.
 func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
-	s := &http.Server{
+	return &http.Server{
 		Handler:                      guardConnections(h),
 		ConnContext:                  rememberConn,
 		ConnState:                    followState,
@@ -64,6 +65,7 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		IdleTimeout:                  l.IdleTimeout,
 		MaxHeaderBytes:               l.HeaderBytes,
 		Protocols:                    protocols,
+		ErrorLog:                     stdlog.New(errorLog{cmp.Or(log, zap.NewNop())}, "", 0),
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: l.Streams, WriteByteTimeout: pace.MaxSaved * pace.Timeout,
 			MaxReadFrameSize: 16 << 10, // a proxy keeps a buffer of this size for each open gRPC stream
@@ -71,7 +73,4 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 			MaxReceiveBufferPerConnection: 256 << 10, MaxReceiveBufferPerStream: 256 << 10,
 		},
 	}
-	// NewStdLogAt refuses only levels that do not exist.
-	s.ErrorLog, _ = zap.NewStdLogAt(cmp.Or(log, zap.NewNop()), zap.DebugLevel)
-	return s
 }
