@@ -9,8 +9,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -24,6 +26,9 @@ const (
 	maxParts = 10000
 	// partAttempts is how often each request of an upload in parts is tried.
 	partAttempts = 5
+	// maxIdleSteps is how many pages and repeated names in a row a listing may have without a new name.
+	// A correct store sends empty pages while it skips deleted versions. A page has up to 1,000 names.
+	maxIdleSteps = 2500
 )
 
 // s3 is the store of an s3: URL.
@@ -125,13 +130,16 @@ func (c watchedConn) Write(b []byte) (int, error) {
 var errUnknownCA = errors.New("the store's certificate is from a CA that this machine does not " +
 	"trust: set SSL_CERT_FILE to a file with that CA's certificate, or on macOS trust the CA in the keychain")
 
+var errEndlessListing = errors.New("the store's listing does not end, although it brings no new names: " +
+	"check that the store, and any proxy before it, supports the continuation tokens of ListObjectsV2")
+
 // explain leaves out the text of an answer, in which a store may repeat the request's credentials.
 func (s *s3) explain(err error) error {
 	answer := minio.ToErrorResponse(err)
 	switch code := answer.Code; {
 	case err == nil:
 		return nil
-	case errors.Is(err, errNoCredentials):
+	case errors.Is(err, errNoCredentials), errors.Is(err, errEndlessListing):
 		return &storeError{err, true}
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return &storeError{errUnknownCA, false}
@@ -162,13 +170,30 @@ func (s *s3) list(ctx context.Context, folder, after string) (names []string, er
 	if after != "" {
 		options.StartAfter = prefix + after
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var steps atomic.Int64 // since the last new name
+	step := func() {
+		if steps.Add(1) > maxIdleSteps {
+			cancel(errEndlessListing)
+		}
+	}
+	// The library shows no pages, but each page takes a connection.
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) { step() }})
+	seen := map[string]bool{}
 	for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if object.Err != nil {
-			return nil, s.explain(object.Err)
+			return nil, s.explain(cmp.Or(context.Cause(ctx), object.Err))
 		}
+		if seen[object.Key] {
+			step()
+			continue
+		}
+		seen[object.Key] = true
+		steps.Store(0)
 		names = append(names, strings.TrimPrefix(object.Key, prefix))
 	}
-	return names, s.explain(ctx.Err()) // the loop ends early without saying so
+	return names, s.explain(context.Cause(ctx)) // the loop ends early without saying so
 }
 
 func (s *s3) get(ctx context.Context, name string) (io.ReadCloser, error) {
