@@ -12,6 +12,7 @@ import (
 	"pando/fsys"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/takeover"
+	"pando/internal/conn/envproxy"
 	"pando/internal/guard/budget"
 	"pando/internal/host"
 	"pando/internal/peers/peer"
@@ -99,5 +100,6 @@ func askCluster(ctx context.Context, client *http.Client, peerURL string) (proxy
 		all.PeerURLs = append(all.PeerURLs, m.PeerURLs...)
 		all.ClientURLs = append(all.ClientURLs, m.ClientURLs...)
 	}
+	envproxy.WarnNow(client.Transport.(*http.Transport), slices.Concat(all.PeerURLs, all.ClientURLs))
 	return all, nil
 }

@@ -100,9 +100,9 @@ func (d *dialled) Close() error {
 }
 
 // Transport returns an HTTP client's transport for requests to members, http or https. The caller may set its other fields
-// before it is used, and closes its idle connections.
+// before it is used, and closes its idle connections. The log warns once of each URL that goes through a forward proxy.
 func (s *Source) Transport(connect Dial) *http.Transport {
-	proxy := http.ProxyFromEnvironment
+	proxy := s.proxied.Proxy
 	if s.o.Anonymous != "" { // members that join by a token do so without a proxy, and go on that way
 		proxy = nil
 	}

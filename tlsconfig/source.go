@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/conn/envproxy"
 	"pando/internal/logs/seldom"
 )
 
@@ -75,6 +76,7 @@ type Source struct {
 	// serving caches what was made from the latest pair and pool. Anyone may replace it.
 	serving atomic.Pointer[serving]
 	failed  seldom.Limiter
+	proxied envproxy.Warner
 
 	connections connections
 }
@@ -91,6 +93,7 @@ type serving struct {
 // certificate is logged as a warning: that it has expired, or what it is not good for.
 func Load(o Options) (*Source, error) {
 	s := &Source{o: o, log: cmp.Or(o.Logger, zap.NewNop())}
+	s.proxied.Log = s.log
 	for _, load := range []func() error{s.loadPool, s.loadRevoked, s.loadPairs} {
 		if err := load(); err != nil {
 			return nil, err

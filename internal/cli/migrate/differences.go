@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 
 	"pando/config"
 	"pando/internal/compat"
+	"pando/internal/conn/envproxy"
 )
 
 // differences lists what Pando would do differently from this version of etcd, with this data.
@@ -61,6 +63,26 @@ func warnings(cfg *config.Config) (all []string) {
 	for _, note := range cfg.Notes {
 		if note.Level >= zapcore.WarnLevel {
 			all = append(all, note.Text)
+		}
+	}
+	return all
+}
+
+// proxyWarnings are those that the members would log about each other in this environment.
+func proxyWarnings(members []Member) (all []string) {
+	runsEtcd := func(m Member) bool { return !m.Pando }
+	if len(members) < 2 || !slices.ContainsFunc(members, runsEtcd) {
+		return nil
+	}
+	for _, m := range members {
+		for _, text := range m.PeerURLs {
+			peer, err := url.Parse(text)
+			if err != nil { // judgeSettings reports it
+				continue
+			}
+			if warning := envproxy.Warning(peer); warning != "" {
+				all = append(all, warning)
+			}
 		}
 	}
 	return all

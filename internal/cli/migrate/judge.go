@@ -32,6 +32,7 @@ func Judge(f Facts) Report {
 		r.ClusterVersion, r.Differences = "", []string{}
 	}
 	r.Differences = append(r.Differences, warnings(f.Config)...)
+	r.Differences = append(r.Differences, proxyWarnings(f.Members)...)
 	switch version := f.ClusterVersion; {
 	case len(r.Obstacles) > 0:
 		r.Move = Impossible
