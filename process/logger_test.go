@@ -10,6 +10,7 @@ import (
 
 	"pando/config"
 	"pando/test/harness/must"
+	"pando/test/harness/server"
 )
 
 // TestLogRotation: a full file is put aside, and the number of old ones is limited.
@@ -52,9 +53,10 @@ func TestBlockedOutput(t *testing.T) {
 	}
 	log.Error("last")
 	must.Succeed(t, log.Sync())
-	if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), `"last"`) {
-		t.Errorf("the file lacks the last line: %v", err)
-	}
+	server.Until(t, "the last line in the file", func() bool {
+		text, _ := os.ReadFile(file)
+		return strings.Contains(string(text), `"last"`)
+	})
 
 	written, counted := 0, 0
 	for decoder, last := json.NewDecoder(reader), false; !last; {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -236,6 +237,11 @@ func TestLogPipeMayGetItsReaderLateAndLoseIt(t *testing.T) {
 		t.Errorf("the first lines are lost:\n%s", log)
 	}
 	p.close()
+	server.Until(t, "the loss of the reader", func() bool { // a process that another test is starting has a copy
+		file, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+		file.Close()
+		return errors.Is(err, syscall.ENXIO)
+	})
 	must.Succeed(t, s.Stop())
 	if log := s.Log(); strings.Count(log, "\n") != 1 || !strings.Contains(log, "broken pipe") {
 		t.Errorf("stderr does not report the closed pipe in one line:\n%s", log)
