@@ -112,7 +112,7 @@ func TestClientThatIgnoresFlowControlIsCut(t *testing.T) {
 // FuzzFrames: no bytes panic, or keep a part of the budget beyond their connection.
 func FuzzFrames(f *testing.F) {
 	f.Add(threeStreams(), uint8(8))
-	f.Add([]byte{0, 0, 1, 0, 8, 0, 0, 0, 1, 255, 1}, uint8(0)) // more padding than frame
+	f.Add([]byte{0, 0, 1, 0, 8, 0, 0, 0, 1, 255, 1}, uint8(0))                                    // more padding than frame
 	f.Add([]byte{0, 0, 0, 1, 0, 0, 0, 0, 1, 0, 0, 5, 0, 0, 0, 0, 0, 1, 0, 1, 0, 0, 0}, uint8(99)) // a message of 16 MiB
 	f.Fuzz(func(t *testing.T, frames []byte, piece uint8) {
 		b := budget.New(budget.Options{Memory: 200_000})
