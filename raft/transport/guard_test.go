@@ -127,7 +127,7 @@ func TestPost(t *testing.T) {
 		"heartbeat of another":         {heartbeat(4, 2, 1), 400},
 		"heartbeat to another":         {heartbeat(1, 4, 1), 400},
 		"empty proposal":               {&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(uint64(1)), To: new(uint64(2))}, 400},
-		"proposal of a removed member": {mutate(forwarded, func(m *raftpb.Message) { m.From = new(uint64(3)) }), 403},
+		"proposal of a removed member": {mutate(forwarded, func(m *raftpb.Message) { m.From = new(uint64(3)) }), 400},
 		"proposal of a stranger":       {mutate(forwarded, func(m *raftpb.Message) { m.From = new(uint64(99)) }), 400},
 	} {
 		drain(n.h.inbox)

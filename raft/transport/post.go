@@ -87,8 +87,8 @@ func (t *Transport) accept(m *raftpb.Message, from uint64) *refusal {
 	}
 	switch m.GetType() {
 	case raftpb.MsgProp, raftpb.MsgReadIndex:
-		if t.cfg.Handler.Removed(m.GetFrom()) {
-			return errRemoved
+		if t.cfg.Handler.Removed(m.GetFrom()) { // errRemoved would end the member that has forwarded the message
+			return badRequest("the message was forwarded for a removed member")
 		}
 		if t.cfg.Handler.Member(m.GetFrom()) {
 			return nil
