@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"pando/internal/peers/responder"
 )
 
 // maxAsked bounds the body of a question between members, and of its answer, in bytes.
@@ -49,8 +51,9 @@ func (t *Transport) Questions(answer Answer) http.Handler {
 	})
 }
 
-// Ask sends a question to a peer, to its URLs one after the other, and returns its answer. After an error the peer may have
-// got it or not. It does not end by itself because the transport stops: the asker may be among those that the answer concerns.
+// Ask sends a question to a peer, to its URLs one after the other, and returns its answer. A response from
+// outside this cluster is an error. After an error the peer may have got the question or not.
+// Ask does not end by itself because the transport stops: the asker may be among those that the answer concerns.
 func (t *Transport) Ask(ctx context.Context, to uint64, path string, body []byte) (status int, answer []byte, err error) {
 	return t.askWith(ctx, t.client, to, path, body)
 }
@@ -81,8 +84,7 @@ func (t *Transport) askWith(ctx context.Context, client *http.Transport, to uint
 		return 0, nil, ErrNoPeer
 	}
 	status, answer, err = t.askAt(ctx, client, to, urls, path, body)
-	missed := err != nil || status == http.StatusBadRequest // a TLS port responds to plain HTTP with 400
-	if missed && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil {
 		if former := t.formerURLsOf(to); former != nil {
 			return t.askAt(ctx, client, to, former, path, body)
 		}
@@ -109,6 +111,10 @@ func (t *Transport) ask(ctx context.Context, client *http.Transport, to uint64, 
 		return 0, nil, err
 	}
 	defer resp.Body.Close()
+	foreign := responder.Check(t.cfg.ClusterID, resp)
+	if foreign != nil && !t.lacksRoute(to, resp) {
+		return 0, nil, foreign
+	}
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAsked+1))
 	if len(text) > maxAsked {
 		err = fmt.Errorf("it has more than %d bytes", maxAsked)
@@ -116,7 +122,16 @@ func (t *Transport) ask(ctx context.Context, client *http.Transport, to uint64, 
 	if err != nil {
 		return 0, nil, fmt.Errorf("the answer of %s was cut short: %w", url, err)
 	}
+	if foreign != nil {
+		text = []byte(http.StatusText(resp.StatusCode)) // a route may give a meaning to an empty 404, or to its text
+	}
 	return resp.StatusCode, text, nil
+}
+
+// lacksRoute reports whether a response is the 404 of an etcd or an older release that has no such route.
+// That response names no cluster, but the member's streams show that the address is the member's.
+func (t *Transport) lacksRoute(member uint64, resp *http.Response) bool {
+	return resp.StatusCode == http.StatusNotFound && !t.ActiveSince(member).IsZero()
 }
 
 func (t *Transport) urlsOf(id uint64) []string {

@@ -13,7 +13,10 @@ import (
 func TestAskOftenKeepsItsConnection(t *testing.T) {
 	certificates := secured(t)
 	routes := http.NewServeMux()
-	routes.HandleFunc("/from", func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) })
+	routes.HandleFunc("/from", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Etcd-Cluster-ID", hex(testCluster))
+		_, _ = io.WriteString(w, r.RemoteAddr)
+	})
 	peer := httptest.NewUnstartedServer(routes)
 	peer.Listener = tls.NewListener(peer.Listener, certificates.Server())
 	peer.Start()
@@ -43,6 +46,7 @@ func TestFormerURLIsAskedOnlyUntilThePeerHasMoved(t *testing.T) {
 		_, _, err := n.Ask(t.Context(), 2, "/any", nil)
 		return err == nil
 	}
+	n.awaitActive(2) // or its 404 would not count
 	n.answeredAs(2, true, n.urlsOf(2)[0])
 	if err := n.UpdatePeer(2, next); err != nil {
 		t.Fatal(err)

@@ -9,8 +9,6 @@ import (
 	"reflect"
 	"time"
 
-	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
-
 	"pando/internal/host"
 	"pando/internal/wait"
 	"pando/socket"
@@ -51,16 +49,16 @@ func newKeepingClient(cfg Config) *http.Transport {
 }
 
 // secure makes rafthttp's own HTTP clients use the certificates as they are at each connection, and connections of ours for
-// streams. It has to come between the Start of r and its first peer.
+// streams. It also puts a screen in front of each client. It has to come between the Start of rafthttp and its first peer.
 //
 // rafthttp takes names of files: it reads the authorities once and the pair at each handshake, also between the writing of
 // one and of the other. It offers no other way in, so its two clients are found by the names of the fields that hold them. If a
 // version of it has others, the error says so. What is returned is the client for messages one by one, which keeps its connections.
-func secure(r *rafthttp.Transport, cfg Config, prepare func(*http.Transport)) (pipelines *http.Transport, err error) {
-	certs := cfg.TLS
+func (t *Transport) secure() (pipelines *http.Transport, err error) {
+	cfg, certs := t.cfg, t.cfg.TLS
 	dial := host.Dialer(cfg.Network, &net.Dialer{Timeout: cfg.DialTimeout, KeepAlive: 30 * time.Second})
 	for _, name := range []string{"streamRt", "pipelineRt"} {
-		field := reflect.ValueOf(r).Elem().FieldByName(name)
+		field := reflect.ValueOf(t.raft).Elem().FieldByName(name)
 		if !field.IsValid() || field.Kind() != reflect.Interface || field.IsNil() || field.Elem().Type() != reflect.TypeFor[*http.Transport]() {
 			return nil, fmt.Errorf("transport: this version of rafthttp has no HTTP client in %s", name)
 		}
@@ -69,11 +67,14 @@ func secure(r *rafthttp.Transport, cfg Config, prepare func(*http.Transport)) (p
 			client.DialContext = streamDialer(dial)
 		} else {
 			client.DialContext, pipelines = dial, client
+			// rafthttp has four senders for a peer, and would let a silent stranger keep them all.
+			client.ResponseHeaderTimeout = stallTimeout
 		}
 		client.DialTLSContext = certs.DialTLS(client.DialContext)
 		client.TLSClientConfig = certs.Client() // through a proxy
 		client.Proxy = certs.Transport(nil).Proxy
-		prepare(client)
+		t.greetBefore(client)
+		reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(screen{t, client}))
 	}
 	return pipelines, nil
 }

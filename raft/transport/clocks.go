@@ -74,7 +74,9 @@ func (t *Transport) compareClocks() {
 	for pause := firstComparison; wait.Sleep(t.ctx, pause); pause = comparisonInterval {
 		found := map[uint64]time.Duration{}
 		for id, urls := range t.peerURLs() {
-			found[id] = t.compareClock(id, urls)
+			if !t.ActiveSince(id).IsZero() { // the response names no cluster, but streams connect only to the member
+				found[id] = t.compareClock(id, urls)
+			}
 		}
 		t.clocks.Store(&found)
 	}

@@ -41,7 +41,7 @@ func (t *Transport) noteConnection(e zapcore.Entry, fields []zapcore.Field) {
 		t.streaming.Delete(id)
 	}
 	if strings.Contains(cause, streamNotFound) {
-		cause = "status 404: the peer does not know this member yet, or the URL is not a peer URL"
+		cause = "status 404: the peer does not know this member yet"
 	}
 	t.failures.Store(id, strings.TrimSuffix(cause, ")"))
 }

@@ -32,8 +32,9 @@
 //	                                    messages to who has asked for it   listen.go
 //	GET  /raft/probing                  rafthttp's, open to everybody
 //
-// A member trusts the peers that it dials: rafthttp ends the process on an answer that cannot be decoded. That is why the
-// peer port belongs into a network of its own or behind mutual TLS.
+// A member acts only on responses that name its cluster, because any server may have a peer's address. That stops
+// accidents, but no forger: rafthttp ends the process on a stream that cannot be decoded. That is why the peer port
+// belongs into a network of its own or behind mutual TLS.
 //
 // # Goroutines
 //
@@ -50,6 +51,7 @@
 //	sendsnapshot.go  streams a snapshot to a peer
 //	ask.go           questions between members, outside raft
 //	client.go        the HTTP clients for those
+//	responder.go     turns responses from outside the cluster into errors
 //	conn.go          connections with deadlines; body.go limits request bodies that stall
 //	receiver.go      passes incoming messages to the Handler
 //	check.go         refuses messages that would harm raft

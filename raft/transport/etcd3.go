@@ -28,7 +28,7 @@ type Etcd3 interface {
 }
 
 // greetBefore has a client of rafthttp mark each request and ask Config.Etcd3 about it. The choice
-// of a proxy is the only hook that sees requests.
+// of a proxy is the only hook that sees each attempt of a request.
 func (t *Transport) greetBefore(client *http.Transport) {
 	proxy := client.Proxy
 	client.Proxy = func(r *http.Request) (*url.URL, error) {

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
+	"pando/internal/peers/responder"
 	"pando/internal/wait"
 )
 
@@ -206,24 +207,19 @@ func (t *Transport) present(ctx context.Context, id uint64, base string) (held b
 		return false, err
 	}
 	late := time.AfterFunc(t.cfg.DialTimeout+wait.Stretch(presenceAnswer, t.cfg.Election), cancel)
-	answer, err := t.client.RoundTrip(request)
+	answer, err := t.roundTrip(t.client, request)
 	late.Stop()
+	foreign, _ := errors.AsType[*responder.Foreign](err)
+	if foreign != nil && foreign.Status == http.StatusNotFound { // etcd has no such path
+		t.answeredAs(id, false, base)
+	}
 	if err != nil {
 		return false, fmt.Errorf("no answer: %w", cmp.Or(ctx.Err(), err))
 	}
 	defer answer.Body.Close()
-	pando := answer.Header.Get("X-Server-Version") != "" // that header is not on a page that etcd does not have
-	if answer.StatusCode != errStopping.status {
-		t.answeredAs(id, pando, base)
-	}
-	if pando && answer.StatusCode != http.StatusOK {
-		return false, fmt.Errorf("%w: status %d", errTurnedAway, answer.StatusCode)
-	}
+	t.answeredAs(id, true, base)
 	if answer.StatusCode != http.StatusOK {
-		return false, fmt.Errorf("status %d", answer.StatusCode)
-	}
-	if of := answer.Header.Get("X-Etcd-Cluster-ID"); of != hex(t.cfg.ClusterID) {
-		return false, fmt.Errorf("an answer of cluster %q", of)
+		return false, fmt.Errorf("%w: status %d", errTurnedAway, answer.StatusCode)
 	}
 	t.log.Debug("connected to a peer", zap.String("peer", hex(id)))
 	t.expectGoodbye(id, answer.Header.Get(goodbyeHeader) != "")

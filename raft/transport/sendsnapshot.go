@@ -101,7 +101,7 @@ func (t *Transport) postSnapshot(ctx context.Context, to uint64, url, version st
 	request.Header.Set("X-Server-Version", version)
 	request.Header.Set("Content-Type", "application/octet-stream")
 	request.Header.Set("Expect", "100-continue") // a refusal comes before anything was sent
-	answer, err := t.client.RoundTrip(request)
+	answer, err := t.roundTrip(t.client, request)
 	if err != nil {
 		return false, errors.Join(err, context.Cause(ctx))
 	}
@@ -109,7 +109,7 @@ func (t *Transport) postSnapshot(ctx context.Context, to uint64, url, version st
 	if answer.StatusCode == http.StatusNoContent {
 		return true, nil
 	}
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, 1024)) // a part of the reason is better than none
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxRefusal)) // a part of the reason is better than none
 	return true, fmt.Errorf("status %d: %s", answer.StatusCode, strings.TrimSpace(string(text)))
 }
 

@@ -202,6 +202,7 @@ func TestConnectionsToARemovedMember(t *testing.T) {
 	var posting sync.Map // addresses
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Server-Version", ServerVersion)
+		w.Header().Set("X-Etcd-Cluster-ID", hex(testCluster))
 		if _, err := io.Copy(io.Discard, r.Body); err != nil || r.Method != http.MethodPost {
 			http.Error(w, "no stream", http.StatusNotFound)
 			return

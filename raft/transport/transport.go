@@ -49,6 +49,7 @@ type Transport struct {
 	failures   sync.Map       // the cause for LastFailure, by the peer's ID in hex
 	streaming  sync.Map       // since when streams have been up without a failure, by the same key
 	lines      seldom.Limiter // of warnings, by their message
+	strangers  seldom.Limiter // of the lines about foreign responses
 	nonMembers rate.Sometimes // limits the lines about senders that are not members
 
 	clocks clocks
@@ -98,7 +99,7 @@ func New(cfg Config) (*Transport, error) {
 	if err := t.raft.Start(); err != nil { // makes its HTTP clients, no goroutine
 		return nil, fmt.Errorf("transport: %w", err)
 	}
-	if t.pipelines, err = secure(t.raft, cfg, t.greetBefore); err != nil {
+	if t.pipelines, err = t.secure(); err != nil {
 		return nil, err
 	}
 	if t.probers, err = probersOf(t.raft); err != nil {
@@ -136,6 +137,7 @@ func (t *Transport) Stop() {
 		t.running.Wait()
 		t.client.CloseIdleConnections()
 		t.kept.CloseIdleConnections()
+		t.pipelines.CloseIdleConnections()
 	})
 }
 

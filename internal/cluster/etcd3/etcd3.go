@@ -109,7 +109,7 @@ func (e *Etcd3) Greet(ctx context.Context, peerURL string) (bool, error) {
 	if !known || e.Version() == "" && e.justAnswered(m.ID) {
 		return false, nil
 	}
-	p, err := e.ask(ctx, peerURL)
+	p, err := e.askAgain(ctx, m.ID, peerURL)
 	if err != nil && e.Version() != "" {
 		return false, err
 	}

@@ -16,7 +16,12 @@ import (
 	"pando/store"
 )
 
-// versions answers each request with a version, and counts them.
+// inClusterOne is a Member that knows only its cluster.
+type inClusterOne struct{ Member }
+
+func (inClusterOne) ClusterID() uint64 { return 1 }
+
+// versions answers each request with a version, as a member of cluster 1, and counts the requests.
 type versions struct {
 	body  string
 	asked int
@@ -24,7 +29,8 @@ type versions struct {
 
 func (v *versions) RoundTrip(*http.Request) (*http.Response, error) {
 	v.asked++
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(v.body))}, nil
+	header := http.Header{"X-Etcd-Cluster-Id": {"1"}}
+	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: io.NopCloser(strings.NewReader(v.body))}, nil
 }
 
 // TestGreetWhileJoining: messages to a Pando cost no question each, and an etcd 3 in its place is found.
@@ -34,7 +40,7 @@ func TestGreetWhileJoining(t *testing.T) {
 		other := &versions{body: `{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}`}
 		e := New(Options{
 			Cluster: &compat.Cluster{Store: store.New(store.Options{})}, Client: peer.Client{HTTP: &http.Client{Transport: other}}, Joining: true,
-			Logger: zap.NewNop(),
+			Member: inClusterOne{}, Logger: zap.NewNop(),
 		})
 		e.joined = []store.Member{{ID: 1, PeerURLs: []string{url}}}
 		greet := func(wantEtcd3 bool, wantAsked int) {
@@ -48,10 +54,11 @@ func TestGreetWhileJoining(t *testing.T) {
 				t.Fatalf("asked %d times, want %d", other.asked, wantAsked)
 			}
 		}
-		greet(false, 1)
+		const perNews = 2 // a new version is asked for again, together with the cluster
+		greet(false, 1+perNews)
 		other.body = `{"etcdserver":"3.5.33","etcdcluster":"3.5.0"}`
 		time.Sleep(trustOther)
-		greet(true, 4)
+		greet(true, 4+2*perNews)
 	})
 }
 

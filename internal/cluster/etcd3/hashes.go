@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/peers/peer"
+	"pando/internal/peers/responder"
 	"pando/internal/v3db"
 	"pando/internal/wait"
 	"pando/store"
@@ -147,6 +148,9 @@ func (e *Etcd3) hashesAt(ctx context.Context, etcds []store.Member, own v3db.Key
 		for range 3 { // it may not have applied that revision yet
 			var got hashAnswer
 			a, err := e.o.Client.Send(ctx, peer.Request{Method: http.MethodGet, Path: hashPath, Body: question}, m.PeerURLs...)
+			if err == nil && a.StatusCode == http.StatusOK {
+				err = responder.Check(e.o.Member.ClusterID(), a.Response)
+			}
 			if err == nil && a.Decode(&got) == nil {
 				return &got
 			}

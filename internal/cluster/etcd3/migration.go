@@ -17,6 +17,7 @@ import (
 // Member is the member that runs beside etcd. Any goroutine may call its methods.
 type Member interface {
 	MemberID() uint64
+	ClusterID() uint64
 	Leader() uint64
 	Voters() []uint64
 	IsLearner(id uint64) bool

@@ -1,6 +1,7 @@
 package etcd3
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 
@@ -16,9 +17,12 @@ func TestMarkStaysUntilAllRunPando(t *testing.T) {
 	m.Publish(2, store.LevelEtcd)
 	m.Put("/0/version", "3.5.0")
 	runs := func(p Program) {
-		hosts["m2.invalid:2380"] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, p) })
+		hosts["m2.invalid:2380"] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Etcd-Cluster-ID", fmt.Sprintf("%x", m.ClusterID()))
+			writeJSON(w, p)
+		})
 	}
-	g := NewMigration(New(Options{Cluster: m.Compat, Client: hosts.Client(), Logger: m.Log}), m)
+	g := NewMigration(New(Options{Cluster: m.Compat, Member: m, Client: hosts.Client(), Logger: m.Log}), m)
 	if g.SetFlag(ctx); m.View().MarkedBesideEtcd3() {
 		t.Fatal("marked although no etcd was heard")
 	}

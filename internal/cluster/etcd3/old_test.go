@@ -27,6 +27,9 @@ func beside(t *testing.T, m *inprocess.Member, programs ...Program) (e *Etcd3, o
 		id := uint64(i + 2)
 		port := http.NewServeMux()
 		port.HandleFunc("/version", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, p) })
+		port.HandleFunc("/members", func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Etcd-Cluster-ID", fmt.Sprintf("%x", m.ClusterID()))
+		})
 		port.HandleFunc(hashPath, func(http.ResponseWriter, *http.Request) { t.Error("etcd 3.3 was asked for a hash") })
 		hosts[fmt.Sprintf("m%d.invalid:2380", id)] = port
 		others = append(others, store.Member{ID: id, PeerURLs: inprocess.URLs(id)})
@@ -78,7 +81,7 @@ func TestSurveyBesideOldEtcd(t *testing.T) {
 		"an early patch": {Arrival{Database: unused}, []Program{{Server: "3.2.9", Cluster: "3.2.0"}}, "only etcd 3.2.10"},
 	} {
 		e, others := beside(t, m, c.peers...)
-		c.arrival.Others = others
+		c.arrival.Cluster, c.arrival.Others = m.ClusterID(), others
 		expect(t, name, e.Survey(t.Context(), c.arrival), c.refusal)
 	}
 }

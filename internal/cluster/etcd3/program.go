@@ -79,16 +79,47 @@ const (
 	maxLeaseAnswer = 16 << 20
 )
 
-// read decodes the JSON that a member has at a path.
-func (e *Etcd3) read(ctx context.Context, urls []string, path string, into any) error {
+// read decodes the JSON that a member has at a path. responded is false if no server has responded.
+func (e *Etcd3) read(ctx context.Context, path string, into any, urls ...string) (responded bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, e.o.Client.Limit(askTimeout))
 	defer cancel()
-	_, err := e.o.Client.Get(ctx, path, into, urls...)
-	return err
+	resp, err := e.o.Client.Get(ctx, path, into, urls...)
+	return resp != nil, err
 }
 
 // ask finds out what a member runs now.
-func (e *Etcd3) ask(ctx context.Context, urls ...string) (p Program, err error) {
-	err = e.read(ctx, urls, "/version", &p)
+func (e *Etcd3) ask(ctx context.Context, urls ...string) (Program, error) {
+	return e.askIn(ctx, e.o.Member.ClusterID(), urls)
+}
+
+// askIn returns the program at the first of the URLs that leads to a member of the cluster. Client ports and
+// other clusters respond at /version too.
+func (e *Etcd3) askIn(ctx context.Context, cluster uint64, urls []string) (p Program, err error) {
+	ctx, cancel := context.WithTimeout(ctx, e.o.Client.Limit(askTimeout))
+	defer cancel()
+	err = errors.New("the member has no known peer URL")
+	for _, url := range urls {
+		err = e.o.Client.CheckPort(ctx, cluster, url)
+		if err == nil {
+			_, err = e.read(ctx, "/version", &p, url)
+			return p, err
+		}
+	}
 	return p, err
+}
+
+// askAgain is ask for each raft message. It needs only one request if the member's program is as before.
+func (e *Etcd3) askAgain(ctx context.Context, member uint64, url string) (p Program, err error) {
+	responded, err := e.read(ctx, "/version", &p, url)
+	if !responded {
+		return p, err
+	}
+	e.mu.Lock()
+	before, known := e.programs[member]
+	e.mu.Unlock()
+	unchanged := known && p == before
+	if err == nil && unchanged {
+		return p, nil
+	}
+	return e.ask(ctx, url)
 }

@@ -17,6 +17,7 @@ import (
 	"pando/internal/compat"
 	"pando/internal/member/outcome"
 	"pando/internal/peers/peer"
+	"pando/internal/peers/responder"
 	"pando/internal/wait"
 )
 
@@ -154,8 +155,11 @@ func (e *Etcd3) AskToPromote(ctx context.Context, leader, learner uint64, token 
 	}
 	path := promotePath + strconv.FormatUint(learner, 10)
 	a, err := e.o.Client.Send(ctx, peer.Request{Method: http.MethodPost, Path: path, Header: header}, e.byID(leader).PeerURLs...)
-	if err != nil || a.StatusCode == http.StatusOK {
+	if err != nil {
 		return err
+	}
+	if a.StatusCode == http.StatusOK {
+		return responder.Check(e.o.Member.ClusterID(), a.Response)
 	}
 	for kind, refusal := range promotionRefusals {
 		if strings.Contains(string(a.Text), refusal.Message) {

@@ -25,6 +25,7 @@ const joinRounds = 10
 
 // Arrival describes a member that is about to join a cluster or to take over etcd's directory.
 type Arrival struct {
+	Cluster  uint64
 	Others   []store.Member
 	Joins    bool   // it has no data yet
 	Database string // etcd's file, unless the member joins
@@ -81,17 +82,12 @@ func (e *Etcd3) Survey(ctx context.Context, s Arrival) error {
 	return nil
 }
 
-// surveyOne returns no program for a member that does not answer, or if another cluster answers at
+// surveyOne returns no program for a member that does not answer, or if a stranger has
 // its address.
 func (e *Etcd3) surveyOne(ctx context.Context, m store.Member, s Arrival) (Program, error) {
-	p, err := e.ask(ctx, m.PeerURLs...)
+	p, err := e.askIn(ctx, s.Cluster, m.PeerURLs)
 	if err != nil || !p.IsEtcd3() {
 		return p, nil
-	}
-	type listed struct{ ID uint64 }
-	var members []listed
-	if e.read(ctx, m.PeerURLs, "/members", &members) == nil && !slices.Contains(members, listed{m.ID}) {
-		return Program{}, nil
 	}
 	cluster := p.Cluster
 	if cluster == undecided { // it joins or starts just now: it is judged when it connects
@@ -104,7 +100,7 @@ func (e *Etcd3) surveyOne(ctx context.Context, m store.Member, s Arrival) (Progr
 		return p, err
 	}
 	var downgrading bool
-	_ = e.read(ctx, m.PeerURLs, downgradePath, &downgrading) // 3.4 has no such path
+	_, _ = e.read(ctx, downgradePath, &downgrading, m.PeerURLs...) // 3.4 has no such path
 	switch {
 	case downgrading:
 		return p, errors.New("a downgrade is under way: complete or cancel it first")

@@ -12,9 +12,9 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
+	"pando/internal/peers/responder"
 	"pando/internal/wait"
 )
 
@@ -41,18 +41,32 @@ func (c Client) Members(ctx context.Context, url string) (Reply, error) {
 	if err != nil {
 		return r, err
 	}
-	if r.Cluster, err = strconv.ParseUint(resp.Header.Get("X-Etcd-Cluster-Id"), 16, 64); err != nil {
-		return r, fmt.Errorf("%s/members names no cluster: %w", url, err)
+	r.Cluster = responder.ClusterOf(resp.Response)
+	if r.Cluster == 0 {
+		return r, fmt.Errorf("%s/members names no cluster", url)
 	}
 	return r, nil
+}
+
+// CheckPort returns an error unless a member of the cluster has the URL. It is for questions whose responses
+// name no cluster, such as /version.
+func (c Client) CheckPort(ctx context.Context, cluster uint64, url string) error {
+	resp, err := c.Send(ctx, Request{Method: http.MethodGet, Path: "/members"}, url)
+	if err != nil {
+		return err
+	}
+	return responder.Check(cluster, resp.Response)
 }
 
 // Greet sends a greeting. If the port answers something else, it falls back on Members.
 func (c Client) Greet(ctx context.Context, url string, g Greeting) (r Reply, err error) {
 	resp, err := c.Post(ctx, GreetingPath, g, &r, url)
-	if resp == nil || resp.StatusCode == http.StatusOK {
-		r.At = url
+	if resp == nil {
 		return r, err
+	}
+	if err == nil && r.Cluster != 0 {
+		r.At = url
+		return r, nil
 	}
 	r, err = c.Members(ctx, url)
 	r.Starting = resp.StatusCode == http.StatusServiceUnavailable

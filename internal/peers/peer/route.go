@@ -117,7 +117,7 @@ func (r Route[Q, A]) Call(ctx context.Context, n Network, to uint64, limit time.
 }
 
 // readRefusal returns an error that is or wraps a *Refusal. A peer port gives its reason in plain text
-// if the caller has the wrong scheme, cluster or member.
+// if it cannot read the question, or if the question is meant for another member or founding.
 func readRefusal(status int, text []byte) error {
 	refusal := &Refusal{Status: status}
 	err := json.Unmarshal(text, refusal)

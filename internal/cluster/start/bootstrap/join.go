@@ -42,7 +42,7 @@ func (s *Start) joinExisting(ctx context.Context, n Network, cfg *config.Config)
 	}
 	others := slices.DeleteFunc(l.Members, func(m peer.Member) bool { return m.ID == l.self.ID })
 	s.Joined = storeMembers(others)
-	err = n.Etcd3.Survey(ctx, etcd3.Arrival{Others: s.Joined, Joins: true})
+	err = n.Etcd3.Survey(ctx, etcd3.Arrival{Cluster: l.Cluster, Others: s.Joined, Joins: true})
 	return raft.Bootstrap{MemberID: l.self.ID, ClusterID: l.Cluster}, err
 }
 
@@ -58,7 +58,7 @@ func (l listing) check(noRepair string) error {
 	switch {
 	case l.differs != nil && l.self.ID == 0:
 		return fmt.Errorf("error validating peerURLs: %v. Add this member first, with the peer URLs "+
-			"that it advertises", l.differs)
+			"that it advertises. The list of members came from cluster %x at %s", l.differs, l.Cluster, l.At)
 	case l.differs != nil && l.self.Started():
 		return fmt.Errorf("error validating peerURLs: %v. Member %x has run at these peer URLs before: "+
 			"remove it from the cluster and add it again. %s",
@@ -83,7 +83,9 @@ func findCluster(ctx context.Context, client peer.Client, cfg *config.Config) (l
 		found, differs := match(ctx, answer, cfg)
 		first := l.At == ""
 		// If the first answer has that ID too, it has seen the member start, and this one lags.
-		expected := found.ID != 0 && found.ID != l.self.ID && !found.Started() && (first || l.Cluster == answer.Cluster)
+		awaited := found.ID != 0 && found.ID != l.self.ID && !found.Started()
+		// A cluster that does not list this member may be a stranger at a member's address, and decides nothing.
+		expected := awaited && (l.self.ID == 0 || l.Cluster == answer.Cluster)
 		if first || expected {
 			l = listing{answer, found, differs}
 		}

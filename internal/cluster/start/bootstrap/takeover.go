@@ -14,21 +14,26 @@ import (
 	"pando/internal/datadir"
 	"pando/internal/v3db"
 	"pando/raft"
+	"pando/raft/wal"
 	"pando/store"
 )
 
 // beforeTakeOver asks the other members what they run, before etcd's directory is touched. A database
-// that cannot be read is left to the takeover, which says why.
+// or log that cannot be read is left to the takeover, which says why.
 func (s *Start) beforeTakeOver(ctx context.Context, n Network, database string) error {
 	members, auth, err := v3db.StoredMembers(database)
 	if err != nil || s.Config.ForceNewCluster {
+		return nil
+	}
+	owner, _, err := wal.Owner(s.disk, s.Config.WALDir)
+	if err != nil || owner.ClusterID == 0 {
 		return nil
 	}
 	self := findByURLs(ctx, members, s.Config.AdvertisePeer)
 	if self < 0 {
 		self = slices.IndexFunc(members, func(m store.Member) bool { return m.Name == s.Config.Name })
 	}
-	start := etcd3.Arrival{Others: members, Database: database, NeedsRights: auth}
+	start := etcd3.Arrival{Cluster: owner.ClusterID, Others: members, Database: database, NeedsRights: auth}
 	if self >= 0 {
 		start.NeedsRights = auth && members[self].Role != store.RoleStandby
 		start.Others = slices.Delete(members, self, self+1)
