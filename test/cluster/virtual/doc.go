@@ -13,6 +13,9 @@
 // frozen process. Both run all their cells with the tag full. A scenario that only cuts links, stops
 // members and waits belongs in this package.
 //
+// TestStrangers puts other servers at a stopped member's address. It meets a seeded sample of them, and
+// all with the tag full.
+//
 // A seed repeats the faults, but not the scheduling. PANDO_TEST_SEED is the first seed, and -lives says
 // how many follow:
 //
