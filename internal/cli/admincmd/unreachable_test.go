@@ -6,6 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -42,6 +46,21 @@ func TestStatusOfAnotherHostsPeerCertificate(t *testing.T) {
 		all[i].Launch(ca.Sign(t, leaf).PeerFlags()...)
 	}
 	awaitStatus(t, all[0].Endpoint, `m[01] has no connection to `+all[2].PeerURL+": .*certificate is valid for 127.0.0.9")
+}
+
+// A relay stands for a host name that points to the wrong member.
+func TestStatusOfAnotherMemberAtAnAddress(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3, Direct: true})
+	all := c.Members()
+	all[2].Stop()
+	listener, err := net.Listen("tcp", all[2].PeerAddress())
+	must.Succeed(t, err)
+	relay := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: all[1].PeerAddress()})
+	wrong := &httptest.Server{Listener: listener, Config: &http.Server{Handler: relay}}
+	wrong.Start()
+	defer wrong.Close()
+	awaitStatus(t, all[0].Endpoint, "m0 has no connection to "+all[2].PeerURL+": another member responds there")
 }
 
 // The advertised URL swallows requests, as a firewall does that admits only the load balancer.

@@ -13,7 +13,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -107,12 +109,16 @@ func New(s Sources) *Reporter {
 	return r
 }
 
+var errAnotherMember = errors.New("another member responds there")
+
 // ask returns the status of another member. Its error is worded for an operator.
 func (r *Reporter) ask(ctx context.Context, id uint64, q question, limit time.Duration) (*overview.Status, error) {
 	answer, err := route.Call(ctx, r.Peers, id, limit, q)
 	switch {
 	case err == context.DeadlineExceeded: // errors.Is would also match a dial's timeout, which says more
 		return nil, fmt.Errorf("no response within %v", limit)
+	case peer.StatusOf(err) == http.StatusPreconditionFailed && strings.Contains(err.Error(), "to field mismatch"):
+		return nil, errAnotherMember
 	case peer.StatusOf(err) != 0:
 		return nil, fmt.Errorf("HTTP %d %w", peer.StatusOf(err), err)
 	case err != nil:
@@ -120,7 +126,7 @@ func (r *Reporter) ask(ctx context.Context, id uint64, q question, limit time.Du
 	case answer.ID == raft.FormatID(id), answer.ID == "" && r.Links.Active(id): // streams connect only to the right member
 		return &answer, nil
 	}
-	return nil, errors.New("another member responds there")
+	return nil, errAnotherMember
 }
 
 // PeerNeedsCompaction reports whether another member finds its v3 database large. A member that does
