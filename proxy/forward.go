@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,13 +58,14 @@ func (p *Proxy) forwarder() http.Handler {
 	return h
 }
 
-// forwardedFor is the header X-Forwarded-For with the client at its end.
+// forwardedFor is the header X-Forwarded-For with the client at its end. The header is empty for a
+// client of a Unix socket, because a member would take the last entry for that client's address.
 func forwardedFor(r *http.Request) string {
-	chain := r.Header["X-Forwarded-For"]
-	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
-		chain = append(chain[:len(chain):len(chain)], host)
+	host, _, err := net.SplitHostPort(r.RemoteAddr)
+	if err != nil {
+		return ""
 	}
-	return strings.Join(chain, ", ")
+	return strings.Join(append(slices.Clip(r.Header["X-Forwarded-For"]), host), ", ")
 }
 
 // bufferSize is how much of an answer is in memory.
