@@ -2,11 +2,14 @@ package v3
 
 import (
 	"context"
+	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 )
 
 // Learners adds and promotes standbys: learners that a client has asked for. A standby gets the log
@@ -51,17 +54,26 @@ var servedByStandby = map[string]bool{
 
 // refuseAtStandby returns the error at which clients go to another member. The request is nil for a
 // stream. It comes after the authorization, which waits until the member knows what it is.
-func (c *core) refuseAtStandby(method string, request any) error {
+func (c *core) refuseAtStandby(ctx context.Context, method string, request any) error {
 	read, _ := request.(*pb.RangeRequest)
 	if !c.options.Learners.StandbyV3() || servedByStandby[method] || read.GetSerializable() {
 		return nil
 	}
+	var minor int
+	_, _ = fmt.Sscanf(clientVersion(ctx), "3.%d", &minor) // 0 for a client that names no version
+	if minor <= 5 {
+		return errLearnerUpTo35
+	}
 	return rpctypes.ErrGRPCNotSupportedForLearner
 }
 
+// errLearnerUpTo35 is a learner's refusal in etcd 3.4 and 3.5. etcd 3.6 changed the code, and etcd's
+// client moves on only at the code of its own release.
+var errLearnerUpTo35 = status.Error(codes.Unavailable, rpctypes.ErrorDesc(rpctypes.ErrGRPCNotSupportedForLearner))
+
 // standbyStream is the interceptor that calls it for streams.
 func (c *core) standbyStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, method grpc.StreamHandler) error {
-	if err := c.refuseAtStandby(info.FullMethod, nil); err != nil {
+	if err := c.refuseAtStandby(stream.Context(), info.FullMethod, nil); err != nil {
 		return err
 	}
 	return method(server, stream)

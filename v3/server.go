@@ -105,7 +105,7 @@ func (s *Server) interceptors() []grpc.ServerOption {
 // for each call.
 func (s *Server) interceptUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, method grpc.UnaryHandler) (any, error) {
 	standby := func(ctx context.Context, r any) (any, error) {
-		if err := s.refuseAtStandby(info.FullMethod, r); err != nil {
+		if err := s.refuseAtStandby(ctx, info.FullMethod, r); err != nil {
 			return nil, err
 		}
 		return method(ctx, r)
