@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/v3db"
@@ -86,7 +87,7 @@ func (w *watches) tell(u update) error {
 		if watch.fragments {
 			return w.sendFragments(r)
 		}
-		return w.stream.Send(r)
+		return w.sendParts(r)
 	})
 }
 
@@ -136,12 +137,56 @@ func (w *watches) previous(e *mvccpb.Event) *mvccpb.KeyValue {
 	return was.KVs[0]
 }
 
+const (
+	// maxMessage is the largest message that a gRPC client accepts by default.
+	maxMessage = 4 << 20
+	// maxFragment leaves room in such a message for the header, and for each event's tag and length.
+	maxFragment = 3 << 20
+)
+
+// sendParts splits a response that exceeds maxMessage, between revisions. Each earlier part has the
+// revision of its last event in its header, so a client that resumes from there misses nothing.
+func (w *watches) sendParts(r *pb.WatchResponse) error {
+	events := r.Events
+	r.Events = nil
+	room := maxMessage - proto.Size(r)
+	for {
+		n := fittingRevisions(events, room)
+		if n == len(events) {
+			r.Events = events
+			return w.stream.Send(r)
+		}
+		part := &pb.WatchResponse{Header: w.s.header(events[n-1].Kv.ModRevision), WatchId: r.WatchId, Events: events[:n]}
+		if err := w.stream.Send(part); err != nil {
+			return err
+		}
+		events = events[n:]
+	}
+}
+
+// fittingRevisions counts the events of the revisions that fit into room bytes of a message. The first
+// revision always counts.
+func fittingRevisions(events []*mvccpb.Event, room int) int {
+	const tagBytes = 1
+	whole := 0
+	for i, e := range events {
+		if i > 0 && e.Kv.ModRevision != events[i-1].Kv.ModRevision {
+			whole = i
+		}
+		room -= tagBytes + protowire.SizeBytes(proto.Size(e))
+		if room < 0 && whole > 0 {
+			return whole
+		}
+	}
+	return len(events)
+}
+
 // sendFragments sends an answer in pieces that are no larger than a request may be, if its events allow that.
 func (w *watches) sendFragments(r *pb.WatchResponse) error {
-	events := r.Events
+	events, limit := r.Events, min(w.s.options.RequestBytes, maxFragment)
 	for {
 		n, size := 0, 0
-		for n < len(events) && (n == 0 || size+proto.Size(events[n]) < w.s.options.RequestBytes) {
+		for n < len(events) && (n == 0 || size+proto.Size(events[n]) < limit) {
 			size += proto.Size(events[n])
 			n++
 		}
