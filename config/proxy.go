@@ -25,7 +25,7 @@ func (f *flags) proxyFlags(s *flag.FlagSet) {
 		"Proxy `mode`: off (run as a member), on (forward requests to the cluster) or readonly (forward only reads).")
 	f.proxyTimes = proxyTimes{failure: 5000, refresh: 30_000, dial: 1000, write: 5000}
 	s.Var(&f.proxyTimes.failure, "proxy-failure-wait",
-		"`Milliseconds` for which the proxy avoids a member after a request to that member has failed.")
+		"`Milliseconds` for which the proxy avoids a member to which it could not connect.")
 	s.Var(&f.proxyTimes.refresh, "proxy-refresh-interval", "`Milliseconds` between refreshes of the member list.")
 	s.Var(&f.proxyTimes.dial, "proxy-dial-timeout",
 		"Timeout for connecting to a member, in `milliseconds`. 0: no timeout.")

@@ -1,45 +1,84 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
+	"os"
+	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"pando/internal/endpoint/identity"
 )
 
-// checkTimeout is how long a member may take to say who it is.
-const checkTimeout = 2 * time.Second
+const (
+	// checkTimeout is how long a member may take to answer the proxy's question.
+	checkTimeout = 2 * time.Second
+	// leaderlessFor is how long a member has to fail the question before the proxy looks for another
+	// member. An election is shorter.
+	leaderlessFor = 5 * time.Second
+)
 
-// check is what was found out last about who answers at an endpoint.
-type check struct {
-	mu    sync.Mutex // held while the endpoint is asked
-	at    time.Time
-	other error // says which other cluster has answered, or is nil
+// finding is the result of the proxy's question. The zero value admits an endpoint, which may have
+// v2 off or serve only gRPC.
+type finding struct {
+	at      time.Time
+	other   error     // says which other cluster has answered
+	silent  bool      // no answer came in time
+	well    bool      // an answer came, and showed nothing wrong
+	failing time.Time // since when no answer has shown a leader, or zero
 }
 
-// checkCluster fails if another cluster answers at an endpoint. One that does not say is admitted, because it
-// may serve gRPC alone.
-func (p *Proxy) checkCluster(e *endpoint) error {
+func (f finding) leaderless() bool {
+	return !f.failing.IsZero() && f.at.Sub(f.failing) >= leaderlessFor
+}
+
+// check asks an endpoint who leads, unless it has just been asked. The question needs no login, and
+// writes nothing to the member's log.
+func (p *Proxy) check(e *endpoint) finding {
 	if !p.cfg.CheckCluster {
-		return nil
+		return finding{}
 	}
-	e.check.mu.Lock()
-	defer e.check.mu.Unlock()
-	if time.Since(e.check.at) < identity.Lifetime {
-		return e.check.other
+	e.asking.Lock()
+	defer e.asking.Unlock()
+	if time.Since(e.found.at) >= identity.Lifetime {
+		e.found = p.askForLeader(e.text, e.found)
 	}
+	return e.found
+}
+
+func (p *Proxy) askForLeader(url string, last finding) finding {
 	ctx, cancel := context.WithTimeout(p.life, checkTimeout) // the answer is for other requests too
 	defer cancel()
-	want := identity.Server{Cluster: strconv.FormatUint(p.cluster.Load(), 16)}
-	err := identity.OverHTTP(&http.Client{Transport: p.transport}, nil).Confirm(ctx, e.text, want)
-	if e.check.at = time.Now(); err == nil || errors.Is(err, identity.ErrOther) {
-		e.check.other = err
+	answer, err := identity.Get(ctx, &http.Client{Transport: p.transport}, url+"/v2/members/leader", nil)
+	if err != nil {
+		return finding{at: time.Now(), other: last.other, silent: os.IsTimeout(err)}
 	}
-	return e.check.other
+	want := identity.Server{Cluster: strconv.FormatUint(p.cluster.Load(), 16)}
+	got := identity.Server{Cluster: answer.Header.Get(identity.ClusterHeader)}
+	f := finding{at: time.Now(), other: want.Check(got)}
+	noMember := answer.Code == http.StatusOK && got.Cluster == "" // some web servers accept any request
+	if answer.Code >= http.StatusInternalServerError || noMember {
+		f.failing = cmp.Or(last.failing, f.at)
+	} else {
+		f.well = f.other == nil
+	}
+	return f
+}
+
+// seekLeader moves on from a first member that has long had no leader, if another member answers
+// better. Only the refresher calls it, so that no read waits for the search.
+func (p *Proxy) seekLeader(order *endpoints) {
+	all := order.available()
+	if len(all) == 0 || !p.check(all[0]).leaderless() {
+		return
+	}
+	better := slices.IndexFunc(all, func(e *endpoint) bool { return p.check(e).well })
+	for _, e := range all[:max(better, 0)] {
+		p.leave(order, e, "it knows no leader")
+	}
 }
 
 // askPeer reads a member list. If all its peer URLs are loopback URLs of another machine, a server on

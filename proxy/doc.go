@@ -11,7 +11,17 @@
 //     list is never exchanged for none: what was known last is what is tried.
 //   - gRPC calls and WebSockets go through, too. The proxy's certificate never names the user of a client's request.
 //
-// It asks of its caller: an HTTP server that keeps the limits of a client port, given to Attach; StopWatches, then the end of that server, then
+// The proxy keeps one order of client URLs for HTTP and one for gRPC, and uses the first URL. No client's request makes
+// another client's request fail. While one member can serve, a client that retries is served within seconds. While the
+// members are healthy, the proxy stays with one, but in doubt it moves. These rules keep that law:
+//
+//   - A member rests only for what no request can cause: no connection could be made, or another cluster answers.
+//   - Whatever a request may have caused only puts the member last, where it is still tried.
+//   - Proxy.blame alone says whose fault an error is.
+//   - The proxy's one question is who leads (Proxy.check). It finds another cluster, a silent member and a member without a
+//     leader. Failed requests count too, because a member can pass every question and still fail its clients.
+//
+// The package asks of its caller: an HTTP server that keeps the limits of a client port, given to Attach; StopWatches, then the end of that server, then
 // Close.
 package proxy
 
@@ -47,7 +57,7 @@ type Config struct {
 	Admit func(context.Context) (done func(), err error)
 	// CORS says that the caller adds CORS headers: those of the members are dropped, since browsers take no two.
 	CORS bool
-	// CheckCluster has a client URL asked which cluster answers there, before requests are sent to it.
+	// CheckCluster has a client URL asked for its cluster and its leader, before requests are sent to it.
 	CheckCluster bool
 
 	FailureWait, RefreshInterval           time.Duration // as config.Proxy has them
@@ -102,6 +112,7 @@ func New(ctx context.Context, cfg Config) (*Proxy, error) {
 		cfg: cfg, log: cfg.Logger, file: newClusterFile(cfg.FS, cfg.DataDir),
 		transport: newTransport(cfg), rpcTransport: newRPCTransport(cfg), metrics: newMetrics(), pace: paceTimeout,
 		looked: make(chan struct{}), hurry: make(chan struct{}, 1), budget: budget.New(budget.Options{}),
+		rpcEndpoints: endpoints{rpc: true},
 	}
 	peers, found, err := p.file.load()
 	switch {

@@ -12,13 +12,18 @@ import (
 type endpoint struct {
 	url    *url.URL
 	text   string
-	failed time.Time // until when it is left alone
-	check  check
+	failed time.Time  // until when it is left alone
+	logged time.Time  // when putLast last reported news
+	asking sync.Mutex // guards found, and is held during the question
+	found  finding
 }
 
 // endpoints are the client URLs in the order in which they are tried. The order is a random one, and stays while the members
 // do: a client finds what it wrote, because it is answered by the same member. Any goroutine.
 type endpoints struct {
+	// rpc marks the order for gRPC. No member rests in it, because gRPC clients pace their own retries.
+	rpc bool
+
 	mu  sync.Mutex
 	all []*endpoint
 }
@@ -31,8 +36,11 @@ func (e *endpoints) replace(urls []string) {
 	var fresh []*endpoint
 	for _, text := range urls {
 		u, err := url.Parse(text)
+		if err != nil || !isHTTP(u) {
+			continue
+		}
 		known := func(p *endpoint) bool { return p.text == text }
-		if err != nil || u.Host == "" || slices.ContainsFunc(kept, known) || slices.ContainsFunc(fresh, known) {
+		if slices.ContainsFunc(kept, known) || slices.ContainsFunc(fresh, known) {
 			continue
 		}
 		fresh = append(fresh, &endpoint{url: u, text: text})
@@ -40,6 +48,8 @@ func (e *endpoints) replace(urls []string) {
 	rand.Shuffle(len(fresh), func(i, j int) { fresh[i], fresh[j] = fresh[j], fresh[i] })
 	e.all = append(kept, fresh...)
 }
+
+func isHTTP(u *url.URL) bool { return u.Host != "" && (u.Scheme == "http" || u.Scheme == "https") }
 
 // available are those that have not failed lately.
 func (e *endpoints) available() []*endpoint {
@@ -57,4 +67,21 @@ func (e *endpoints) rest(p *endpoint, wait time.Duration) bool {
 	news := !now.Before(p.failed)
 	p.failed = now.Add(wait)
 	return news
+}
+
+// putLast prefers all other endpoints from now on. It reports whether that is news, which it is at most
+// once in each interval.
+func (e *endpoints) putLast(p *endpoint, interval time.Duration) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	i := slices.Index(e.all, p)
+	if i < 0 || i == len(e.all)-1 {
+		return false
+	}
+	e.all = slices.Concat(e.all[:i], e.all[i+1:], []*endpoint{p})
+	if time.Since(p.logged) < interval {
+		return false
+	}
+	p.logged = time.Now()
+	return true
 }

@@ -2,20 +2,109 @@ package proxy
 
 import (
 	"bytes"
+	"errors"
 	"io"
+	"iter"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"go.uber.org/zap"
+	"golang.org/x/net/http2"
+
 	"pando/internal/endpoint/verdict"
+	"pando/internal/logs/seldom"
 )
+
+// attempt is a request's turn at one member.
+type attempt struct {
+	order *endpoints
+	to    *endpoint
+	began time.Time
+	other error // another cluster answers there, so nothing may be sent
+	body  passedBody
+	sending
+}
+
+// attempts yields the members that do not rest, in their order. A silent member goes last, and has its
+// turn after all others.
+func (p *Proxy) attempts(order *endpoints) iter.Seq[*attempt] {
+	return func(yield func(*attempt) bool) {
+		var silent []*attempt
+		for _, e := range order.available() {
+			a := &attempt{order: order, to: e, began: time.Now()}
+			found := p.check(e)
+			a.other = found.other
+			if found.leaderless() {
+				p.lookSoon()
+			}
+			if found.silent {
+				p.leave(order, e, "it does not answer in time")
+				silent = append(silent, a)
+			} else if !yield(a) {
+				return
+			}
+		}
+		for _, a := range silent {
+			if !yield(a) {
+				return
+			}
+		}
+	}
+}
+
+// slowHeader is a little less than the second for which etcdctl waits for a response's header.
+const slowHeader = 900 * time.Millisecond
+
+// blame says whose fault a failed attempt is, and changes the order accordingly. It returns nil if the
+// fault may be the member's, and otherwise the error that ends the request. The cases' order matters,
+// because an earlier cause also has the symptoms of the later ones.
+func (p *Proxy) blame(r *http.Request, a *attempt, err error) error {
+	switch {
+	case a.body.broken.Load() != nil:
+		return a.body.broken.Load()
+	case r.Context().Err() != nil, isPastDeadline(err): // the client has left, or the proxy stops
+		if time.Since(a.began) >= slowHeader && !mayWait(r) {
+			p.leave(a.order, a.to, "a client gave up waiting for it")
+		}
+		return err
+	case !a.valid.Load() && a.other == nil:
+		return errInvalidRequest
+	case a.connected.Load() && mayWait(r) && errors.Is(err, os.ErrDeadlineExceeded):
+		return errQuietKey
+	case a.connected.Load(), a.order.rpc:
+		p.leave(a.order, a.to, err.Error())
+	default:
+		if a.order.rest(a.to, p.cfg.FailureWait) {
+			p.log.Warn("proxy: marked endpoint unavailable", zap.String("url", a.to.text), zap.Duration("for", p.cfg.FailureWait), zap.Error(err))
+		}
+	}
+	p.lookSoon()
+	return nil
+}
+
+// isPastDeadline reports whether a member has cancelled a gRPC call, as it does at the client's deadline.
+// The client's own cancellation may arrive later.
+func isPastDeadline(err error) bool {
+	var reset http2.StreamError
+	return errors.As(err, &reset) && reset.Code == http2.ErrCodeCancel
+}
+
+// leave puts a member last. That is all that a request can do to a member.
+func (p *Proxy) leave(order *endpoints, e *endpoint, why string) {
+	if order.putLast(e, p.cfg.FailureWait) {
+		p.log.Warn("proxy: preferring other endpoints",
+			zap.String("url", e.text), zap.Bool("grpc", order.rpc), zap.String("reason", seldom.Shorten(why)))
+	}
+}
 
 // ailments are the texts by which the v3 API says that the member is at fault, and not the request.
 // The API's status codes do not tell the two apart.
 var ailments = []string{
 	"etcdserver: corrupt cluster", "etcdserver: no leader", "etcdserver: request timed out",
-	"etcdserver: this member is ", "writes are refused", "database space exceeded",
+	"etcdserver: this member is ", "writes are refused", "database space exceeded", "not supported for learner",
 }
 
 func namesAilment(message string) bool {
@@ -40,8 +129,8 @@ func showsAilment(r *http.Request, resp *http.Response) bool {
 		seen.Served = strings.HasPrefix(r.URL.Path, "/v2/keys/") // every member has this route
 		return verdict.Of(seen).Repeatable(true)
 	}
-	if resp.StatusCode != http.StatusServiceUnavailable && resp.StatusCode != http.StatusTooManyRequests {
-		return resp.StatusCode == http.StatusInternalServerError
+	if resp.StatusCode == http.StatusInternalServerError && !isLockInJSON(r) { // a lock reports mistakes with 500
+		return true
 	}
 	return namesAilment(verdict.Peek(resp).Body)
 }
@@ -69,24 +158,4 @@ func inMemory(refusal *http.Response) *http.Response {
 	refusal.Body, refusal.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	refusal.Header.Del("Content-Length")
 	return refusal
-}
-
-// slowHeader is a little less than the second for which etcdctl waits for a response's header.
-const slowHeader = 900 * time.Millisecond
-
-// noteAbandoned is called when a client has left before a member sent a header. If the member was slow,
-// the client's retry goes to another member.
-func (e *endpoints) noteAbandoned(p *endpoint, r *http.Request, began time.Time) {
-	if time.Since(began) >= slowHeader && !waitsForValue(r) && !methods[r.URL.Path].waits {
-		e.putLast(p)
-	}
-}
-
-// putLast prefers all other endpoints from now on.
-func (e *endpoints) putLast(p *endpoint) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if i := slices.Index(e.all, p); i >= 0 {
-		e.all = slices.Concat(e.all[:i], e.all[i+1:], []*endpoint{p})
-	}
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/http"
@@ -33,6 +34,8 @@ func TestWriteInDoubtIsNotRepeated(t *testing.T) {
 		{"/v2/keys/a", 503, "upstream connect error or disconnect/reset before headers"},
 		{"/v2/keys/a", 503, `{"message":"Service Unavailable"}`},
 		{"/v2/txn", 503, ""},
+		{"/v3/kv/put", 400, `{"error":"etcdserver: rpc not supported for learner","code":9}`},
+		{"/v3/lock/lock", 500, `{"error":"etcdserver: no leader","code":2}`},
 		{"/v3/kv/put", 429, `{"error":"etcdserver: mvcc: database space exceeded","code":8}`},
 	} {
 		first, second := newBackend(t, responds(c.status, c.body)), newBackend(t, ok)
@@ -80,10 +83,16 @@ func TestRefusalOutranksAnUnreachableMember(t *testing.T) {
 }
 
 func TestMemberThatOutlastsItsClientIsAvoided(t *testing.T) {
-	for target, want := range map[string]string{"/v2/keys/a": "http://b", "/v2/raw/a?wait=true": "http://a"} {
-		e := endpoints{all: []*endpoint{{text: "http://a"}, {text: "http://b"}}}
-		e.noteAbandoned(e.all[0], httptest.NewRequest("GET", target, nil), time.Now().Add(-time.Second))
-		if got := e.available()[0].text; got != want {
+	gone, leave := context.WithCancel(t.Context())
+	leave()
+	for target, want := range map[string]string{
+		"/v2/keys/a": "http://b", "/v3/kv/put": "http://b", "/etcdserverpb.KV/Put": "http://b",
+		"/v2/raw/a?wait=true": "http://a", "/v3/election/campaign": "http://a", "/v3lockpb.Lock/Lock": "http://a",
+	} {
+		p, _ := start(t, nil, "http://a", "http://b")
+		a := &attempt{order: &p.endpoints, to: p.endpoints.available()[0], began: time.Now().Add(-time.Second)}
+		_ = p.blame(httptest.NewRequestWithContext(gone, "GET", target, nil), a, gone.Err())
+		if got := p.endpoints.available()[0].text; got != want {
 			t.Errorf("after %s the first member is %s", target, got)
 		}
 	}

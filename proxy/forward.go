@@ -97,47 +97,40 @@ func (p *Proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 // tryInTurn returns the first response that is no refusal, or else the last refusal.
 func (p *Proxy) tryInTurn(r *http.Request) (*http.Response, error) {
 	var refusal *http.Response
-	available := p.endpoints.available()
-	for i, e := range available {
-		began := time.Now()
-		resp, sent, err := p.try(r, e)
-		if err == nil && isRefusal(r, resp) {
-			p.endpoints.putLast(e)
-			refusal = inMemory(resp)
-			if r.Body != nil && r.GetBody == nil {
-				break
+	tried := 0
+	for a := range p.attempts(&p.endpoints) {
+		tried++
+		resp, err := p.try(r, a)
+		if err != nil {
+			final := p.blame(r, a, err)
+			if errors.Is(final, errQuietKey) && !waitsForValue(r) { // a lock may have been taken
+				return nil, p.giveUp(r, tried)
+			}
+			if final != nil {
+				return nil, final
+			}
+			p.metrics.drop(r, sendingFailed)
+			if a.sentAnything() && !repeatable(r) {
+				return nil, p.giveUp(r, tried)
 			}
 			continue
 		}
-		if err == nil {
-			if showsAilment(r, resp) {
-				p.endpoints.putLast(e)
-			}
+		refused := isRefusal(r, resp)
+		if refused || showsAilment(r, resp) {
+			p.leave(a.order, a.to, "it responded with "+resp.Status)
+		}
+		if !refused {
 			return resp, nil
 		}
-		if r.Context().Err() != nil {
-			p.endpoints.noteAbandoned(e, r, began)
-			return nil, err
-		}
-		if errors.Is(err, errInvalidRequest) {
-			return nil, err
-		}
-		if broken := new(bodyError); errors.As(err, &broken) {
-			return nil, broken
-		}
-		if sent && waitsForValue(r) && errors.Is(err, os.ErrDeadlineExceeded) {
-			return nil, errQuietKey // the member is not to blame
-		}
-		p.metrics.drop(r, sendingFailed)
-		p.failed(e, err)
-		if sent && !repeatable(r) {
-			return nil, p.giveUp(r, i+1)
+		refusal = inMemory(resp)
+		if r.Body != nil && r.GetBody == nil {
+			break
 		}
 	}
 	if refusal != nil {
 		return refusal, nil
 	}
-	return nil, p.giveUp(r, len(available))
+	return nil, p.giveUp(r, tried)
 }
 
 // giveUp counts a request that no member has answered, and says why.
@@ -155,32 +148,24 @@ func repeatable(r *http.Request) bool {
 	return (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.Body == nil
 }
 
-// try sends a request to one member. sent is false if nothing of it can have arrived there.
-func (p *Proxy) try(r *http.Request, e *endpoint) (resp *http.Response, sent bool, err error) {
-	if err := p.checkCluster(e); err != nil {
-		return nil, false, err
+// try sends a request to one member. After an error, the attempt says how far the request came.
+func (p *Proxy) try(r *http.Request, a *attempt) (*http.Response, error) {
+	if a.other != nil {
+		return nil, a.other
 	}
-	var s sending
-	out := s.trace(r)
+	out := a.trace(r)
 	target := *r.URL
-	target.Scheme, target.Host = e.url.Scheme, e.url.Host
+	target.Scheme, target.Host = a.to.url.Scheme, a.to.url.Host
 	out.URL = &target
-	body := &passedBody{Reader: r.Body}
+	a.body.Reader = r.Body
 	if r.GetBody != nil {
-		body.Reader, _ = r.GetBody() // see keepBody
-		out.GetBody = nil            // or net/http could repeat the write
+		a.body.Reader, _ = r.GetBody() // see keepBody
+		out.GetBody = nil              // or net/http could repeat the write
 	}
 	if r.Body != nil {
-		out.Body = body
+		out.Body = &a.body
 	}
-	resp, err = p.transport.RoundTrip(out)
-	if err != nil && !s.valid.Load() {
-		err = errInvalidRequest
-	}
-	if broken := body.broken.Load(); err != nil && broken != nil {
-		err = broken
-	}
-	return resp, s.anything(), err
+	return p.transport.RoundTrip(out)
 }
 
 // passedBody is a body on its way to one member. It is not closed, since the next member may need it, and remembers why it

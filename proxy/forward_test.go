@@ -425,7 +425,6 @@ func TestWriteIsSentOnceOverTLS(t *testing.T) {
 	defer secure.Close()
 	other := newBackend(t, ok)
 	_, port := start(t, func(c *Config) {
-		c.FailureWait = time.Nanosecond
 		c.Transport = func(connect Connect) *http.Transport {
 			return &http.Transport{DialContext: connect, TLSClientConfig: secure.Client().Transport.(*http.Transport).TLSClientConfig}
 		}
@@ -433,29 +432,32 @@ func TestWriteIsSentOnceOverTLS(t *testing.T) {
 	for _, c := range []struct {
 		path string
 		want int
-	}{{"/kept", 200}, {"/lost", 502}, {"/kept", 200}} {
+	}{{"/kept", 200}, {"/lost", 502}, {"/next", 200}} {
 		if status, text := send(t, "PUT", port+c.path, "value=1"); status != c.want {
 			t.Errorf("%s: %d %s", c.path, status, text)
 		}
 	}
-	if len(other.seen()) != 0 || seen.Load() != 3 {
+	if !slices.Equal(other.seen(), []string{"PUT /next value=1"}) || seen.Load() != 2 {
 		t.Errorf("%d requests over TLS, %v without", seen.Load(), other.seen())
 	}
 	_, port = start(t, nil, secure.URL, other.url) // nobody trusts its certificate
-	if status, text := send(t, "PUT", port+"/next", "value=1"); status != 200 || text != "ok" || seen.Load() != 3 {
+	if status, text := send(t, "PUT", port+"/next", "value=1"); status != 200 || text != "ok" || seen.Load() != 2 {
 		t.Errorf("%d %s", status, text)
 	}
 }
 
-// A wait for a value has no header until it ends, so its silence says nothing about the member.
+// A wait for a value or a lock has no header until it ends, so its silence says nothing about the member.
 func TestAQuietWaitIsNoFailureOfTheMember(t *testing.T) {
 	b := newBackend(t, func(c net.Conn, _ *http.Request) bool {
 		_, _ = io.Copy(io.Discard, c) // says nothing
 		return false
 	})
-	p, port := start(t, func(c *Config) { c.ReadTimeout = 50 * time.Millisecond }, b.url)
-	status, text := send(t, "GET", port+"/v2/raw/a?wait=true", "")
-	if left := len(p.endpoints.available()); status != 504 || left != 1 {
-		t.Errorf("%d %s, and %d members are left", status, text, left)
+	p, port := start(t, func(c *Config) { c.ReadTimeout = 50 * time.Millisecond }, b.url, nobody(t))
+	for request, want := range map[string]int{"GET /v2/raw/a?wait=true": 504, "POST /v3/lock/lock": 502} {
+		method, target, _ := strings.Cut(request, " ")
+		status, text := send(t, method, port+target, "")
+		if first := p.endpoints.available()[0].text; status != want || first != b.url {
+			t.Errorf("%s: %d %s, and the first member is %s", request, status, text, first)
+		}
 	}
 }

@@ -86,6 +86,17 @@ func waitsForValue(r *http.Request) bool {
 	return strings.HasPrefix(r.URL.Path, "/v2/raw/") && isWatch(r)
 }
 
+// mayWait reports whether a healthy member may take any time to send a response's header.
+func mayWait(r *http.Request) bool {
+	return waitsForValue(r) || methods[r.URL.Path].waits || isLockInJSON(r)
+}
+
+// isLockInJSON reports whether a request is about a lock or an election.
+func isLockInJSON(r *http.Request) bool {
+	path := v3path.Canonical(r.URL.Path)
+	return strings.HasPrefix(path, "/v3/lock/") || strings.HasPrefix(path, "/v3/election/")
+}
+
 // isStream reports whether the answer may be a series of messages in JSON.
 func isStream(r *http.Request) bool {
 	if r.Method == http.MethodGet {

@@ -2,13 +2,10 @@ package proxy
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/http"
 	"sync"
 	"time"
-
-	"go.uber.org/zap"
 )
 
 const (
@@ -106,14 +103,4 @@ func (l *links) close() {
 		_ = c.Close() // it may have ended already
 	}
 	l.conns = nil
-}
-
-// failedRPC makes a member the last choice for gRPC. It stays a choice, and nothing changes for
-// HTTP: the member may serve no gRPC, or the client may be to blame.
-func (p *Proxy) failedRPC(e *endpoint, err error) {
-	p.rpcEndpoints.putLast(e)
-	p.log.Debug("proxy: cannot pass a gRPC call on", zap.String("url", e.text), zap.Error(err))
-	if _, unreachable := errors.AsType[*net.OpError](err); unreachable {
-		p.lookSoon()
-	}
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // keepInformed looks for the members until the proxy is closed: at the interval, each second while there is none to send
-// to, and when one has failed.
+// to, and when one has failed or has no leader.
 func (p *Proxy) keepInformed() {
 	p.refresh()
 	close(p.looked)
@@ -42,15 +42,9 @@ func (p *Proxy) keepInformed() {
 			return
 		}
 		p.refresh()
+		p.seekLeader(&p.endpoints)
+		p.seekLeader(&p.rpcEndpoints)
 	}
-}
-
-// failed takes note of a member that could not be reached.
-func (p *Proxy) failed(e *endpoint, err error) {
-	if p.endpoints.rest(e, p.cfg.FailureWait) {
-		p.log.Warn("proxy: marked endpoint unavailable", zap.String("url", e.text), zap.Duration("for", p.cfg.FailureWait), zap.Error(err))
-	}
-	p.lookSoon()
 }
 
 // lookSoon has the members asked for their list.

@@ -47,7 +47,7 @@ func isRPC(r *http.Request) bool {
 func (p *Proxy) forwardRPC(w http.ResponseWriter, r *http.Request) {
 	// net/http does not notice the end of the context while it waits for the client's next request.
 	defer context.AfterFunc(r.Context(), func() { _ = r.Body.Close() })()
-	resp, e, err := p.sendRPC(r)
+	resp, a, err := p.sendRPC(r)
 	if err != nil {
 		refuseRPC(w, codes.Unavailable, p.whyEnded(err))
 		return
@@ -60,7 +60,7 @@ func (p *Proxy) forwardRPC(w http.ResponseWriter, r *http.Request) {
 	if outcome["Grpc-Status"] == nil { // else the head is all there is, and has to end the stream
 		if err := copyFlushed(w, resp.Body); err != nil {
 			if errors.Is(err, errBroken) && r.Context().Err() == nil {
-				p.failedRPC(e, err) // or the client resumes its watch there
+				_ = p.blame(r, a, err) // or the client resumes its watch there
 			}
 			setStatus(w.Header(), http.TrailerPrefix, codes.Unavailable, p.whyEnded(errBroken))
 			return
@@ -71,7 +71,7 @@ func (p *Proxy) forwardRPC(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if namesAilment(outcome.Get("Grpc-Message")) {
-		p.rpcEndpoints.putLast(e)
+		p.leave(a.order, a.to, "it responded with gRPC status "+outcome.Get("Grpc-Status"))
 	}
 }
 
@@ -109,39 +109,40 @@ func copyFlushed(w http.ResponseWriter, from io.Reader) error {
 
 // sendRPC sends a call to the first member that can be reached. It tries another one only while
 // nothing of the request has been read.
-func (p *Proxy) sendRPC(r *http.Request) (*http.Response, *endpoint, error) {
+func (p *Proxy) sendRPC(r *http.Request) (*http.Response, *attempt, error) {
 	began, tried := time.Now(), 0
-	for _, e := range p.rpcEndpoints.available() {
+	for a := range p.attempts(&p.rpcEndpoints) {
 		tried++
 		body := &rpcBody{from: r.Body}
-		resp, err := p.tryRPC(r, e, body)
+		resp, err := p.tryRPC(r, a, body)
 		if err == nil {
 			p.metrics.answered(r, resp, began)
-			return resp, e, nil
+			return resp, a, nil
 		}
+		final := p.blame(r, a, err)
 		if r.Context().Err() != nil {
-			p.rpcEndpoints.noteAbandoned(e, r, began)
 			return nil, nil, err
 		}
 		p.metrics.drop(r, sendingFailed)
-		p.failedRPC(e, err)
-		if !body.abandon() {
+		if final != nil || !body.abandon() {
 			break
 		}
 	}
 	return nil, nil, p.giveUp(r, tried)
 }
 
-func (p *Proxy) tryRPC(r *http.Request, e *endpoint, body *rpcBody) (*http.Response, error) {
-	if err := p.checkCluster(e); err != nil {
-		return nil, err
+func (p *Proxy) tryRPC(r *http.Request, a *attempt, body *rpcBody) (*http.Response, error) {
+	if a.other != nil {
+		return nil, a.other
 	}
-	conn, err := linksOf(r.Context()).to(r.Context(), p.rpcTransport, e)
+	a.valid.Store(true) // this transport examines a request only after it has connected
+	conn, err := linksOf(r.Context()).to(r.Context(), p.rpcTransport, a.to)
 	if err != nil {
 		return nil, err
 	}
+	a.connected.Store(true)
 	out := r.Clone(r.Context())
-	out.URL.Scheme, out.URL.Host, out.RequestURI, out.Body = e.url.Scheme, e.url.Host, "", body
+	out.URL.Scheme, out.URL.Host, out.RequestURI, out.Body = a.to.url.Scheme, a.to.url.Host, "", body
 	out.Header.Set("X-Forwarded-For", forwardedFor(r))
 	// With this metadata, etcd and all versions of Pando do not take the proxy's certificate for the caller's.
 	out.Header.Set("Grpcgateway-Accept", "application/grpc")

@@ -79,7 +79,8 @@ func (c *memberConn) Write(b []byte) (int, error) {
 // sending finds out whether anything of a request was sent. net/http has one request at a time on a connection, may take
 // another connection when nothing could be written to the first, and has ended its writing when it returns an error.
 type sending struct {
-	valid atomic.Bool // the transport has accepted the request, and asked for a connection
+	valid     atomic.Bool // the transport has accepted the request, and asked for a connection
+	connected atomic.Bool // the transport has got the connection that it asked for last
 
 	mu     sync.Mutex
 	conn   *memberConn
@@ -89,8 +90,12 @@ type sending struct {
 
 // trace returns a request that s watches.
 func (s *sending) trace(r *http.Request) *http.Request {
-	getConn := func(string) { s.valid.Store(true) }
+	getConn := func(string) {
+		s.valid.Store(true)
+		s.connected.Store(false)
+	}
 	return r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{GetConn: getConn, GotConn: func(got httptrace.GotConnInfo) {
+		s.connected.Store(true)
 		c := got.Conn
 		if secure, ok := c.(interface{ NetConn() net.Conn }); ok { // a *tls.Conn, or what has one
 			c = secure.NetConn()
@@ -112,8 +117,8 @@ func (s *sending) note() {
 	}
 }
 
-// anything reports whether a byte of the request was sent. Call it after the error.
-func (s *sending) anything() bool {
+// sentAnything reports whether a byte of the request was sent. Call it after the error.
+func (s *sending) sentAnything() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.note()
