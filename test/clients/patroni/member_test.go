@@ -32,6 +32,8 @@ type member struct {
 	Dir      string
 	// Certified says that it logs in with the files of `pando cert` in Dir.
 	Certified bool
+	// Proxied says that Patroni uses only Hosts, and does not ask for the members' addresses.
+	Proxied bool
 
 	t       *testing.T
 	name    string
