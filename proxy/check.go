@@ -28,7 +28,7 @@ type finding struct {
 	other   error     // says which other cluster has answered
 	silent  bool      // no answer came in time
 	well    bool      // an answer came, and showed nothing wrong
-	failing time.Time // since when no answer has shown a leader, or zero
+	failing time.Time // since when each answer has been a failure, or zero
 }
 
 func (f finding) leaderless() bool {
@@ -77,7 +77,7 @@ func (p *Proxy) seekLeader(order *endpoints) {
 	}
 	better := slices.IndexFunc(all, func(e *endpoint) bool { return p.check(e).well })
 	for _, e := range all[:max(better, 0)] {
-		p.leave(order, e, "it knows no leader")
+		p.leave(order, e, "it names no leader")
 	}
 }
 

@@ -21,9 +21,7 @@ type endpoint struct {
 // endpoints are the client URLs in the order in which they are tried. The order is a random one, and stays while the members
 // do: a client finds what it wrote, because it is answered by the same member. Any goroutine.
 type endpoints struct {
-	// rpc marks the order for gRPC. No member rests in it, because gRPC clients pace their own retries.
-	rpc bool
-
+	rpc bool // this is the order for gRPC
 	mu  sync.Mutex
 	all []*endpoint
 }
@@ -36,11 +34,9 @@ func (e *endpoints) replace(urls []string) {
 	var fresh []*endpoint
 	for _, text := range urls {
 		u, err := url.Parse(text)
-		if err != nil || !isHTTP(u) {
-			continue
-		}
+		usable := err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 		known := func(p *endpoint) bool { return p.text == text }
-		if slices.ContainsFunc(kept, known) || slices.ContainsFunc(fresh, known) {
+		if !usable || slices.ContainsFunc(kept, known) || slices.ContainsFunc(fresh, known) {
 			continue
 		}
 		fresh = append(fresh, &endpoint{url: u, text: text})
@@ -48,8 +44,6 @@ func (e *endpoints) replace(urls []string) {
 	rand.Shuffle(len(fresh), func(i, j int) { fresh[i], fresh[j] = fresh[j], fresh[i] })
 	e.all = append(kept, fresh...)
 }
-
-func isHTTP(u *url.URL) bool { return u.Host != "" && (u.Scheme == "http" || u.Scheme == "https") }
 
 // available are those that have not failed lately.
 func (e *endpoints) available() []*endpoint {

@@ -22,8 +22,8 @@ import (
 type attempt struct {
 	order *endpoints
 	to    *endpoint
-	began time.Time
-	other error // another cluster answers there, so nothing may be sent
+	began time.Time // includes the question, for which the client waits too
+	other error     // another cluster answers there, so nothing may be sent
 	body  passedBody
 	sending
 }
@@ -74,7 +74,7 @@ func (p *Proxy) blame(r *http.Request, a *attempt, err error) error {
 		return errInvalidRequest
 	case a.connected.Load() && mayWait(r) && errors.Is(err, os.ErrDeadlineExceeded):
 		return errQuietKey
-	case a.connected.Load(), a.order.rpc:
+	case a.connected.Load(), a.order.rpc: // gRPC clients pace their own retries, so no member rests for them
 		p.leave(a.order, a.to, err.Error())
 	default:
 		if a.order.rest(a.to, p.cfg.FailureWait) {
@@ -92,7 +92,7 @@ func isPastDeadline(err error) bool {
 	return errors.As(err, &reset) && reset.Code == http2.ErrCodeCancel
 }
 
-// leave puts a member last. That is all that a request can do to a member.
+// leave puts a member last, and logs why.
 func (p *Proxy) leave(order *endpoints, e *endpoint, why string) {
 	if order.putLast(e, p.cfg.FailureWait) {
 		p.log.Warn("proxy: preferring other endpoints",
@@ -111,15 +111,12 @@ func namesAilment(message string) bool {
 	return slices.ContainsFunc(ailments, func(text string) bool { return strings.Contains(message, text) })
 }
 
-func isUnavailableV2(r *http.Request, resp *http.Response) bool {
-	return resp.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(r.URL.Path, "/v2/")
-}
-
 // isRefusal reports whether a response guarantees that the request has changed nothing, and may succeed at
 // another member.
 func isRefusal(r *http.Request, resp *http.Response) bool {
+	unavailableV2 := resp.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(r.URL.Path, "/v2/")
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
-	return isUnavailableV2(r, resp) && verdict.Of(verdict.Peek(resp)).Repeatable(read)
+	return unavailableV2 && verdict.Of(verdict.Peek(resp)).Repeatable(read)
 }
 
 // showsAilment reports whether later requests should go to another member.

@@ -206,6 +206,11 @@ func TestProxyLeavesAStandby(t *testing.T) {
 			t.Errorf("%s stays at the standby", a.name)
 		}
 	}
+	w.steer(w.standby)
+	_, err := w.send(server.Context(t), http.MethodPost, "/v3/watch", `{"create_request":{"key":"aw=="}}`)
+	if w.used(overJSON) == w.standby {
+		t.Errorf("a watch in JSON stays at the standby, after %v", err)
+	}
 }
 
 func TestElectionMovesNoProxy(t *testing.T) {
