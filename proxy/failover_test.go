@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -70,6 +71,19 @@ func TestRefusingMemberIsAvoided(t *testing.T) {
 		}
 		if first.seen()[0] != second.seen()[0] {
 			t.Errorf("%s: the members have got %v and %v", name, first.seen(), second.seen())
+		}
+	}
+}
+
+func TestInvalidStatusIsNoResponse(t *testing.T) {
+	odd := newBackend(t, func(c net.Conn, _ *http.Request) bool {
+		_, _ = io.WriteString(c, "HTTP/1.1 099 Odd\r\n\r\n")
+		return false
+	})
+	_, port := start(t, nil, odd.url, newBackend(t, ok).url)
+	for _, want := range []int{502, 200} {
+		if status, text := send(t, "PUT", port+"/v2/keys/a", "value=1"); status != want {
+			t.Errorf("the response is %d %s", status, text)
 		}
 	}
 }

@@ -165,7 +165,16 @@ func (p *Proxy) try(r *http.Request, a *attempt) (*http.Response, error) {
 	if r.Body != nil {
 		out.Body = &a.body
 	}
-	return p.transport.RoundTrip(out)
+	return withValidStatus(p.transport.RoundTrip(out))
+}
+
+// withValidStatus refuses a status that net/http reads, but panics to write.
+func withValidStatus(resp *http.Response, err error) (*http.Response, error) {
+	if err == nil && (resp.StatusCode < 100 || resp.StatusCode > 999) {
+		_ = resp.Body.Close()
+		return nil, fmt.Errorf("invalid status %d", resp.StatusCode)
+	}
+	return resp, err
 }
 
 // passedBody is a body on its way to one member. It is not closed, since the next member may need it, and remembers why it

@@ -146,7 +146,7 @@ func (p *Proxy) tryRPC(r *http.Request, a *attempt, body *rpcBody) (*http.Respon
 	out.Header.Set("X-Forwarded-For", forwardedFor(r))
 	// With this metadata, etcd and all versions of Pando do not take the proxy's certificate for the caller's.
 	out.Header.Set("Grpcgateway-Accept", "application/grpc")
-	return conn.RoundTrip(out)
+	return withValidStatus(conn.RoundTrip(out))
 }
 
 // rpcBody is a request on its way to one member. Either that member reads it, or it is abandoned
