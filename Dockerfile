@@ -7,13 +7,15 @@
 # Flags, PANDO_ and ETCD_ variables and a configuration file all outrank the defaults below.
 # `make image` gives the version of Go and the commit, so that the binary is the release's, byte for byte.
 ARG GO=1.26
-FROM golang:${GO}-bookworm AS build
+FROM docker.io/library/golang:${GO}-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG ALLOW_OLD_GO
 ARG COMMIT
+# For packaging/publish-registry.sh, which cross-compiles.
+ARG GOARCH
 RUN packaging/with-safe-go.sh make build OUT=/out/pando COMMIT="${COMMIT}" && \
     mkdir /out/data && chown 65532:65532 /out/data && chmod 700 /out/data
 RUN mkdir /out/bin && for name in pando etcd etcdctl; do ln -s /pando /out/bin/$name; done

@@ -34,6 +34,10 @@ ARCHS = amd64 arm64
 MAC_ARCHS ?= amd64 arm64
 endif
 
+# With these arguments, the Dockerfile builds the release's binary. IMAGE_FLAGS adds flags of your own.
+IMAGE_ARGS = --build-arg GO=$(patsubst go%,%,$(shell go env GOVERSION)) --build-arg COMMIT=$(COMMIT) \
+	--build-arg ALLOW_OLD_GO=$(ALLOW_OLD_GO)
+
 # How long each fuzz target and each benchmark runs.
 FUZZTIME  ?= 20s
 BENCHTIME ?= 1s
@@ -63,6 +67,15 @@ build: ## bin/pando, a static binary
 release: ## archives, .deb, .rpm, lists of contents and checksums, in dist/
 	@packaging/with-safe-go.sh packaging/release.sh '$(DIST)' '$(VERSION)' '$(COMMIT)' '$(DATE)' $(ARCHS:%=linux/%) $(MAC_ARCHS:%=darwin/%)
 
+# The steps of .github/workflows/release.yml. Each script names the variables that it needs.
+.PHONY: check-tag publish-registry publish-files
+check-tag: ## fails unless TAG is this version, and the changelog dates the version and names its tested commit
+	@packaging/check-tag.sh '$(VERSION)'
+publish-registry: check-tag ## pushes the image for amd64 and arm64, and the chart; needs buildah and helm
+	@packaging/publish-registry.sh '$(DIST)' '$(VERSION)' $(IMAGE_ARGS) $(IMAGE_FLAGS)
+publish-files: check-tag ## creates the GitHub release from the changelog and the files of `make release`; needs gh
+	@packaging/publish-files.sh '$(DIST)' '$(VERSION)'
+
 # Targets that run many suites build the server once for all of them, unless PANDO_TEST_BINARY names one.
 .PHONY: tested-binary
 ifndef PANDO_TEST_BINARY
@@ -79,6 +92,11 @@ endif
 test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
 	@CI= GOGC=400 $(TEST) -p $(JOBS) -parallel $(JOBS) \
 		$(filter-out pando/test/bench% pando/test/harness/%,$(call with-tests,./raft ./test/... ./...))
+
+# A Mac runs this target, with GNU make 3.81.
+.PHONY: smoke
+smoke: build ## starts bin/pando, and uses both APIs before and after a restart; also works on macOS
+	@test/harness/smoke.sh '$(OUT)'
 
 # The suites below test/ are left out: the detector sees nothing of the processes that they start. The simulation has one
 # goroutine, so two seeds do. Without inlining the build takes a quarter less time. By default, each process would sleep for a
@@ -106,8 +124,8 @@ test-all: ## all that CI runs, and test-long, test-last-release, test-release an
 	@test/harness/steps.sh test-long test-last-release lint test-race test-simulation $(RELEASE_SUITES:%=test-%) test-mutants
 
 # With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
-.PHONY: lint lint-js
-lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, too; and lint-js
+.PHONY: lint lint-js lint-workflows
+lint: lint-js lint-workflows ## go vet, staticcheck and gofmt, on what build tags leave out, too; lint-js and lint-workflows
 	GOFLAGS='$(GOFLAGS) -tags=long' go vet ./...
 	GOFLAGS='$(GOFLAGS) -tags=long,faults' go vet ./server ./internal/host
 	GOGC=300 GOMEMLIMIT=2GiB go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags long ./...
@@ -115,6 +133,8 @@ lint: lint-js ## go vet, staticcheck and gofmt, on what build tags leave out, to
 	@unformatted=$$(gofmt -l . | grep -v /node_modules/); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 lint-js: ## ESLint and TypeScript's check of the JSDoc comments; installs both with npm
 	@test/harness/jslint/lint.sh
+lint-workflows: ## actionlint, on the workflows of GitHub Actions
+	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes= .github/workflows/*.yml
 
 # One suite, with its long tests; see test/README.md.
 test-%: ## the folder test/% or test/*/%, such as test-kill, test-v3, test-cluster, test-lives or test-browser
@@ -160,8 +180,9 @@ test-clients: tested-binary ## programs with real client libraries
 # Debian's runc and containerd would replace those of Docker.
 PODMAN = podman netavark aardvark-dns iptables iproute2 curl etcd-server etcd-client $(if $(shell command -v runc),,runc)
 .PHONY: test-image test-chart
-test-image: ## the Dockerfile and docker-compose.yml, with podman; needs root
-	-@test/harness/install/packages.sh $(PODMAN) $(if $(shell command -v docker-compose),,docker-compose)
+test-image: ## the Dockerfile, docker-compose.yml and publishing, with podman; needs root
+	-@test/harness/install/packages.sh $(PODMAN) buildah docker-registry $(foreach p,docker-compose gh,$(if $(shell command -v $p),,$p))
+	-@test/harness/install/kubernetes.sh
 	@$(LONG) ./test/program/image
 test-chart: ## the Helm chart on a Kubernetes of one node; needs root
 	-@test/harness/install/packages.sh $(PODMAN) containernetworking-plugins catatonit openssl age \
@@ -189,15 +210,10 @@ update: ## raises the modules that the binary links to their newest versions; ne
 	@go mod tidy
 	@go list -m -u -f '{{with .Update}}held back: {{$$.Path}} {{$$.Version}}, newest {{.Version}}{{end}}' $(HELD_MODULES)
 
-# A report with findings fails; that the database or the program cannot be had does not, and is said.
+# The standard library is checked too, so this target uses the same Go as a release.
 .PHONY: vuln
-vuln: ## known vulnerabilities in what is called, by govulncheck; needs vuln.go.dev
-	@out=$$(go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./... 2>&1); status=$$?; \
-	if [ $$status -ne 0 ] && ! grep -q '^Vulnerability #' <<< "$$out"; then \
-		echo "not checked: govulncheck or its database cannot be reached: $$(grep -v '^exit status' <<< "$$out" | tail -1)"; \
-	else \
-		echo "$$out"; exit $$status; \
-	fi
+vuln: ## known vulnerabilities in what is called, by govulncheck; fails if it cannot read vuln.go.dev, or the copy at VULNDB
+	@packaging/with-safe-go.sh go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 $(VULNDB:%=-db %) ./...
 
 .PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster bench-gray bench-timing
 bench: build ## the published figures, beside etcd 3.4, BINARIES (etcd 3.7) and the last RELEASE; takes ONLY, ROUNDS and QUICK: docs/dev/benchmarks.md
@@ -236,8 +252,7 @@ pictures: ## the pictures of the web page in docs/images
 
 .PHONY: image
 image: ## the Docker image, with the binary of the release
-	docker build --build-arg GO=$(patsubst go%,%,$(shell go env GOVERSION)) --build-arg COMMIT=$(COMMIT) \
-		--build-arg ALLOW_OLD_GO=$(ALLOW_OLD_GO) --tag pando:$(VERSION) .
+	docker build $(IMAGE_ARGS) $(IMAGE_FLAGS) --tag pando:$(VERSION) .
 
 .PHONY: clean
 clean: ## remove what was built

@@ -21,6 +21,7 @@ runtime = "runc"
 network_backend = "netavark"
 END
 
+go=$(sed -n 's/^ARG GO=//p' Dockerfile)
 base=$(mktemp -d)
 mkdir "$base/tmp"
 for dir in bin lib lib64; do ln -s "usr/$dir" "$base/$dir"; done
@@ -28,7 +29,9 @@ cp --parents /etc/ssl/certs/ca-certificates.crt "$base"
 tar -C "$base" -c . | podman import --quiet \
 	--change 'ENV PATH=/go/root/bin:/usr/bin' --change 'ENV GOPROXY=off' \
 	--change 'ENV GOCACHE=/go/cache' --change 'ENV GOMODCACHE=/go/modules' \
-	- "docker.io/library/golang:$(sed -n 's/^ARG GO=//p' Dockerfile)-bookworm"
-podman build --pull=never --format docker --network none --layers=false --tag localhost/pando:test \
-	--build-arg ALLOW_OLD_GO=yes --volume /usr:/usr:ro --volume "$(go env GOROOT):/go/root:ro" \
-	--volume "$(go env GOCACHE):/go/cache" --volume "$(go env GOMODCACHE):/go/modules" .
+	- "docker.io/library/golang:$go-bookworm"
+flags=(--pull=never --network none --layers=false --build-arg "GO=$go" --build-arg ALLOW_OLD_GO=yes
+	--volume /usr:/usr:ro --volume "$(go env GOROOT):/go/root:ro"
+	--volume "$(go env GOCACHE):/go/cache" --volume "$(go env GOMODCACHE):/go/modules")
+podman build --format docker --tag localhost/pando:test "${flags[@]}" .
+printf '%q ' "${flags[@]}" >"$PANDO_TEST_SANDBOX/build-flags" # for tests that build the Dockerfile again

@@ -24,8 +24,6 @@ import (
 	"pando/test/harness/need"
 )
 
-const root = "../../.."
-
 // release runs `make release` for this machine and for a Mac, into a new folder.
 func release(t *testing.T, umask string) string {
 	t.Helper()
