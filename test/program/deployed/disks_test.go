@@ -65,16 +65,3 @@ func TestJoinerOutlastsItsLateDisk(t *testing.T) {
 	b.Run(mountData)
 	b.Await("pando get --quorum /x", "kept")
 }
-
-// Only root can read a backup that root has taken.
-func TestRestoreFromAFile(t *testing.T) {
-	m := startServer(t)
-	recipe := "set +e; export PANDO_ENDPOINTS=http://127.0.0.1:1; " + manual.Block(t, "restore-file")
-	m.Run("pando backup whole; systemctl stop pando; mv /var/lib/pando /var/lib/pando.old; head -c 200 whole >FILE")
-	if _, err := m.Try(recipe); err == nil {
-		t.Fatal("the recipe succeeds with half a backup")
-	}
-	m.Run("! systemctl is-active pando")
-	m.Run("mv whole FILE; " + recipe)
-	m.Await("pando get /k", "kept")
-}

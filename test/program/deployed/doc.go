@@ -10,6 +10,8 @@
 //     commands that the upgrade prints. It is then killed, booted before its disks are mounted,
 //     restored from a bucket, purged and installed again.
 //   - A server starts inside the sandbox of its systemd unit before its disk is mounted.
+//   - A single server grows to three members, which are rebooted. The recipes for emergencies run with
+//     the data on a mount point.
 //   - The unit restarts a server that has exited.
 //   - A secure cluster of 1.3.0 is upgraded while Patroni uses it.
 //

@@ -92,6 +92,32 @@ func TestMemberGoesBackToEtcd(t *testing.T) {
 	c.check("the second move")
 }
 
+// The commands that move a directory refuse a mount point while the old server still runs.
+func TestServerWithItsOwnDiskMovesAndGoesBack(t *testing.T) {
+	const etcdData = "/var/lib/etcd/default"
+	_, machines := startMachines(t, 1)
+	m := machines[0]
+	installEtcd(m)
+	appendTo(m, "/etc/default/etcd", "ETCD_ENABLE_V2=true")
+	m.Run("systemctl stop etcd; mount --bind " + dataDisk + " " + etcdData + "; chown etcd: " + etcdData)
+	m.Run("mkdir " + etcdData + "/lost+found; systemctl start etcd")
+	install(t, m)
+	m.Await("pando set /k kept", "kept")
+
+	m.Run(manual.Block(t, "copy-etcd-settings"))
+	move := manual.Block(t, "move-etcd-data")
+	refuses(t, m, move, "etcd")
+	m.Run("systemctl disable --now etcd; umount " + etcdData + "; " + mountData)
+	m.Run(move[strings.Index(move, "chown"):])
+	m.Await("pando get /k && pando set /k changed", "kept")
+	m.Run(manual.Block(t, "link-etcdctl"))
+	m.Run("/usr/local/bin/etcdctl backup --data-dir /var/lib/pando --backup-dir copy")
+
+	refuses(t, m, manual.Block(t, "back-to-etcd"), "pando")
+	m.Run(manual.Block(t, "back-to-etcd-in-place"))
+	m.Await("pgrep --exact etcd && pando get /k", "changed")
+}
+
 // Debian has started etcd once in its default directory, which must not be taken for the data.
 func TestServerWithItsOwnSettingsMoves(t *testing.T) {
 	_, machines := startMachines(t, 1)

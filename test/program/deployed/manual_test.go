@@ -17,17 +17,33 @@ func forThisMachine(t *testing.T, name string) string {
 	return strings.ReplaceAll(manual.Block(t, name), "amd64", runtime.GOARCH)
 }
 
-var number = regexp.MustCompile(`^\d+$`)
+// withSetAside returns commands for a shell into which the manual's function has been pasted.
+func withSetAside(t *testing.T, commands string) string {
+	return manual.Block(t, "set-aside") + commands
+}
 
-// follow types the commands of a block whose prompts name the machines a, b and c. What stands for
-// TOKEN replaces it in later commands.
-func follow(t *testing.T, machines []*hosts.Machine, name string) {
+var (
+	number      = regexp.MustCompile(`^\d+$`)
+	placeholder = regexp.MustCompile(`^(TOKEN|[0-9a-f]{16})$`)
+	position    = map[string]int{"a": 0, "b": 1, "c": 2, "node1": 0, "node2": 1, "node3": 2}
+)
+
+// follow types the commands of the named blocks.
+func follow(t *testing.T, machines []*hosts.Machine, names ...string) {
 	t.Helper()
-	var token string
-	for _, step := range manual.Session(t, name) {
-		got := machines[step.Machine[0]-'a'].Run(strings.ReplaceAll(step.Command, "TOKEN", token))
-		if want := strings.TrimSpace(step.Output); want == "TOKEN" {
-			token = got
+	typeSteps(t, machines, manual.Session(t, names...))
+}
+
+// typeSteps types each command on the machine that its prompt names. If a command prints a token or
+// a member's ID, the real value replaces the page's in later commands.
+func typeSteps(t *testing.T, machines []*hosts.Machine, steps []manual.Step) {
+	t.Helper()
+	var actual []string
+	for _, step := range steps {
+		command := strings.NewReplacer(actual...).Replace(step.Command)
+		got := machines[position[step.Machine]].Run(withSetAside(t, command))
+		if want := strings.TrimSpace(step.Output); placeholder.MatchString(want) {
+			actual = append(actual, want, got)
 		} else if number.MatchString(want) && got != want {
 			t.Fatalf("%s: %q, want %q", step.Command, got, want)
 		}

@@ -123,14 +123,3 @@ func startPatroni(t *testing.T, network *hosts.Network, from *hosts.Machine, sco
 	})
 	return db
 }
-
-// TestRestoreFromADirectory: a write that no backup has, and a program's certificate, outlast the recipe.
-func TestRestoreFromADirectory(t *testing.T) {
-	_, machines := startMachines(t, 2)
-	a, b := machines[0], machines[1]
-	startPair(t, a, b)
-	a.Await("ls /var/lib/pando/backups", ".snap")
-	b.Run("pando set /x later && pando cert app --out app --allow /")
-	follow(t, machines, "restore-secure")
-	b.Await("pando --endpoints https://10.0.0.2:2379 --cacert app/ca.crt --cert app/app.crt --key app/app.key get /x", "later")
-}

@@ -187,6 +187,9 @@ func (s *session) do(h *host, command string) string {
 		h.serves()
 	case command == "systemctl stop pando":
 		h.stop(syscall.SIGTERM)
+	case strings.HasPrefix(command, "set_aside "):
+		h.stop(syscall.SIGTERM)
+		return s.do(h, "systemctl() { :; }\n"+manual.Block(s.t, "set-aside")+command)
 	case command == "systemctl restart pando":
 		s.do(h, "systemctl stop pando")
 		s.do(h, "systemctl start pando")

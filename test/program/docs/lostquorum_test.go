@@ -90,10 +90,10 @@ func TestLostQuorum(t *testing.T) {
 			newest.stop(syscall.SIGTERM)
 			behind.await("pando get --quorum /x && pando get --v3 y && pando set /z 3", "1\n2\n3")
 
-			if kept := s.do(newest, "pando inspect /var/lib/pando.copy | tail -1"); kept != printed[newest.name] {
+			if kept := s.do(newest, "pando inspect /var/lib/pando/.keep/copy | tail -1"); kept != printed[newest.name] {
 				t.Errorf("in the safety copy, %s, but before the forced start, %s", kept, printed[newest.name])
 			}
-			if kept := s.do(behind, "pando inspect /var/lib/pando.old | tail -1"); kept != printed[behind.name] {
+			if kept := s.do(behind, "pando inspect /var/lib/pando/.keep/old | tail -1"); kept != printed[behind.name] {
 				t.Errorf("in the old directory, %s, but before the move, %s", kept, printed[behind.name])
 			}
 		})
@@ -104,13 +104,14 @@ func TestLostQuorum(t *testing.T) {
 func TestLostQuorumRefusals(t *testing.T) {
 	for _, c := range []struct{ name, block, directories string }{
 		{"no data", "lost-quorum-force", "/var/lib/pando"},
-		{"an earlier copy", "lost-quorum-force", "/var/lib/pando/member /var/lib/pando.copy/member"},
-		{"an earlier move before a join", "lost-quorum-join", "/var/lib/pando/member /var/lib/pando.old/member"},
-		{"an earlier move before an addition", "lost-quorum-add", "/var/lib/pando/member /var/lib/pando.old/member"},
+		{"an earlier copy", "lost-quorum-force", "/var/lib/pando/member /var/lib/pando/.keep/copy/member"},
+		{"an earlier move before a join", "lost-quorum-join", "/var/lib/pando/member /var/lib/pando/.keep/old/member"},
+		{"an earlier move before an addition", "lost-quorum-add", "/var/lib/pando/member /var/lib/pando/.keep/old/member"},
 	} {
 		steps, h := manual.Session(t, c.block), newHost(t, "node1")
-		out, err := h.shell("systemctl() { echo started; }; mkdir -p " + c.directories + " || exit 0; " + steps[len(steps)-1].Command)
-		if err == nil || strings.Contains(out, "started") {
+		prelude := manual.Block(t, "set-aside") + "systemctl() { echo called; }; mkdir -p " + c.directories + " || exit 0; "
+		out, err := h.shell(prelude + steps[len(steps)-1].Command)
+		if err == nil || strings.Contains(out, "called") {
 			t.Errorf("%s: the step ends with %v, and prints %s", c.name, err, out)
 		}
 		if settings := must.Read(t, h.settings()); len(settings) > 0 {

@@ -34,6 +34,7 @@ func paste(t *testing.T, dir, recipe string, env ...string) (string, error) {
 const mockPrograms = `PATH=/nonexistent calls=$PWD/calls
 command_not_found_handle() { printf x >>"$calls"; echo output; [ "$(<"$calls")" != "$FAILING" ]; }
 cd() { mocked; }
+mountpoint() { false; }
 : >calls >FILE >pando.snap
 `
 
@@ -43,8 +44,10 @@ func TestRecipesStopAtTheirFirstFailure(t *testing.T) {
 		"make-bucket", "install-bucket-secrets", "restore-file", "install-unit", "run-container", "upgrade-package",
 		"back-to-etcd", "undo-move", "compose", "helm-tls", "helm-bucket", "helm-backup", "helm-restore-bucket",
 		"helm-restore-file", "patch-etcd-pod", "restore-control-plane", "copy-directory", "copy-secure-directory", "rescue",
+		"back-to-etcd-in-place",
 	} {
 		dir, recipe := t.TempDir(), mockPrograms+manual.Block(t, name)
+		must.Succeed(t, os.MkdirAll(dir+"/etc/default", 0o700))
 		calls := func() int { return len(must.Read(t, dir+"/calls")) }
 		if out, err := paste(t, dir, recipe); err != nil || calls() < 2 {
 			t.Fatalf("%s without a failure: %v, after %d steps\n%s", name, err, calls(), out)
