@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
-	"go.etcd.io/etcd/pkg/v3/cobrautl"
 
 	"pando/internal/cli/tlsvars"
 )
@@ -41,8 +40,7 @@ func Implied(args []string) bool {
 }
 
 // MainImplied is Main for a command line that is Implied. The same script may run v2 commands, so
-// v2's variables can name the server and the user too. The script's author may also expect v2 keys
-// in a snapshot.
+// v2's variables can name the server too. The script's author may also expect v2 keys in a snapshot.
 func MainImplied() int {
 	args := os.Args[1:]
 	namesServer := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") })
@@ -57,10 +55,7 @@ func MainImplied() int {
 	f.ParseErrorsAllowlist.UnknownFlags = true
 	_ = f.Parse(args) // etcd's client reports a wrong flag
 	useTLSVariablesOfV2(f)
-	if err := useLoginOfV2(f); err != nil {
-		fmt.Fprintln(os.Stderr, "Error:", err)
-		return cobrautl.ExitError
-	}
+	dropLoginOfV2(f)
 	if slices.Contains(args, "snapshot") && slices.Contains(args, "save") {
 		fmt.Fprintln(os.Stderr, "Note: a snapshot has no v2 keys. `pando backup` saves the keys of both APIs.")
 	}
@@ -93,26 +88,13 @@ func useTLSVariablesOfV2(f *pflag.FlagSet) {
 	}
 }
 
-// useLoginOfV2 changes the environment too. A login of the v3 client outranks v2's login.
-func useLoginOfV2(f *pflag.FlagSet) error {
-	login := cmp.Or(os.Getenv("PANDO_USERNAME"), variableOf("username"))
-	file := cmp.Or(os.Getenv("PANDO_PASSWORD_FILE"), variableOf("password-file"))
-	// etcd's client would warn of these variables, and print the password.
+// dropLoginOfV2 removes the variables of v2's login, because etcd's client would warn of them and print the
+// password. A command cannot use them: a login needs a quorum, and a snapshot has to work in an outage.
+func dropLoginOfV2(f *pflag.FlagSet) {
+	hasOwn := f.Changed("user") || variableOf("user") != ""
+	if variableOf("username") != "" && !hasOwn {
+		fmt.Fprintln(os.Stderr, "Note: this is a command of the v3 client, which logs in with ETCDCTL_USER, not with ETCDCTL_USERNAME.")
+	}
 	os.Unsetenv("ETCDCTL_USERNAME")
 	os.Unsetenv("ETCDCTL_PASSWORD_FILE")
-	hasOwn := f.Changed("user") || variableOf("user") != ""
-	switch command := f.Arg(0) + " " + f.Arg(1); {
-	case login == "" || hasOwn:
-		return nil
-	case command == "endpoint status" || command == "member list":
-		return nil // these commands have to work in an outage, and a login needs a quorum
-	case file != "":
-		password, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		name, _, _ := strings.Cut(login, ":")
-		login = name + ":" + strings.TrimRight(string(password), "\r\n")
-	}
-	return os.Setenv("ETCDCTL_USER", login)
 }

@@ -100,16 +100,17 @@ func (s *Session) HintAtServerVariable(failed error) string {
 	return ""
 }
 
-// HintAtLoginOfV3 names a variable that may be meant for the v3 API alone, after a refusal by the v2 API.
+// HintAtLoginOfV3 names a variable that was not used for the v2 API, after a refusal by that API.
 func (s *Session) HintAtLoginOfV3(failed error) string {
 	refused, ok := errors.AsType[*client.Error](failed)
 	if !ok || refused.Status != http.StatusUnauthorized {
 		return ""
 	}
-	if s.V3 || s.userOfV3() == "" {
+	hasLogin := cmp.Or(s.username, s.Variable("USERNAME"), s.userOfV3()) != ""
+	if hasLogin || s.Variable("USER") == "" {
 		return ""
 	}
-	return "note: this command has logged in as ETCDCTL_USER. If that is a user of v3 only, empty the variable for this command"
+	return "note: ETCDCTL_USER counts only with --v3. This command logs in with ETCDCTL_USERNAME or --username"
 }
 
 // AdviseOnFile names the setting that a file comes from. It may be a forgotten variable.

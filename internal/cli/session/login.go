@@ -26,17 +26,17 @@ func (s *Session) credentials() (name, password string, err error) {
 		return name, password, nil
 	case s.passwordOfV3(name) != "":
 		return name, s.passwordOfV3(name), nil
-	case s.userOfV3() != "" && !s.V3:
-		return name, "", nil // v2 may need no password, and a prompt would take a script's input
+	case s.userOfV3() != "":
+		return name, "", nil // the cluster may need no password, and a prompt would take a script's input
 	}
 	password, err = s.AskPassword("Password: ")
 	return name, password, err
 }
 
-// userOfV3 returns ETCDCTL_USER if the command logs in with it. That is the variable of etcd's v3
-// client. Scripts for etcd's v2 client may rely on it not to count there.
+// userOfV3 returns ETCDCTL_USER if the command logs in with it. As in etcd's clients, that variable
+// counts only for v3, because each API has its own users, and one profile may serve both.
 func (s *Session) userOfV3() string {
-	if s.Etcdctl || cmp.Or(s.username, s.Variable("USERNAME")) != "" {
+	if !s.V3 || cmp.Or(s.username, s.Variable("USERNAME")) != "" {
 		return ""
 	}
 	return s.Variable("USER")
@@ -44,7 +44,7 @@ func (s *Session) userOfV3() string {
 
 // passwordOfV3 returns ETCDCTL_PASSWORD, unless it belongs to another user.
 func (s *Session) passwordOfV3(name string) string {
-	if s.Etcdctl || cmp.Or(s.Variable("USER"), name) != name {
+	if !s.V3 || cmp.Or(s.Variable("USER"), name) != name {
 		return ""
 	}
 	return s.Variable("PASSWORD")
