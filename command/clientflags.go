@@ -63,9 +63,9 @@ func variableForOtherServer(addresses ...string) string {
 		"PANDO_ENDPOINTS", "PANDO_ENDPOINT", "ETCDCTL_ENDPOINTS", "ETCDCTL_ENDPOINT", "ETCDCTL_PEERS",
 		"ETCDCTL_DISCOVERY_SRV",
 	} {
-		named := bare(os.Getenv(name))
-		same := func(address string) bool { return bare(address) == named }
-		if named != "" && !slices.ContainsFunc(addresses, same) {
+		named := strings.FieldsFunc(bare(os.Getenv(name)), func(c rune) bool { return strings.ContainsRune(",; ", c) })
+		isNamed := func(address string) bool { return slices.Contains(named, bare(address)) }
+		if len(named) > 0 && !slices.ContainsFunc(addresses, isNamed) {
 			return name
 		}
 	}

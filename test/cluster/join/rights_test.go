@@ -48,8 +48,9 @@ func TestOnlyPrefixesChangeTheRightsOfACertificate(t *testing.T) {
 // A variable cannot send `pando token` to another cluster, so the command says where it has gone.
 func TestTokenSaysThatItStaysOnThisMachine(t *testing.T) {
 	t.Parallel()
+	const other = "https://other.invalid:2379"
 	m := managed.Start(t, 1)[0]
-	for endpoint, noted := range map[string]bool{m.Endpoint: false, "https://other.invalid:2379": true} {
+	for endpoint, noted := range map[string]bool{m.Endpoint: false, other: true, other + "," + m.Endpoint: false} {
 		cmd := m.Command(t, "token", "list")
 		cmd.Env = append(cmd.Env, "ETCDCTL_ENDPOINTS="+endpoint)
 		out, err := cmd.CombinedOutput()
