@@ -21,15 +21,25 @@ type revoked map[revocation]bool
 type revocation struct{ issuer, serial string }
 
 func (r revoked) has(c *x509.Certificate) bool {
-	return r[revocation{caName(c.Issuer), c.SerialNumber.String()}]
+	serial := c.SerialNumber.String()
+	return slices.ContainsFunc(namesOfCA(c.Issuer), func(name string) bool { return r[revocation{name, serial}] })
 }
 
-// caName is the same for all spellings of a CA's name. Programs that write revocation lists change
-// the types of the name's strings, reorder its parts, and drop the parts that pkix.Name has no field
-// for, such as the e-mail address. RFC 5280 also ignores case and extra spaces.
-func caName(n pkix.Name) string {
+// namesOfCA returns the names that a CA's revocation list may have. Some programs drop the parts that
+// pkix.Name has no field for, such as DC and the e-mail address.
+func namesOfCA(n pkix.Name) []string {
+	return []string{caName(n.Names), caName(slices.Concat(n.ToRDNSequence()...))}
+}
+
+// caName is the same for all spellings of a name. Programs that write revocation lists change the types
+// of the name's strings, and reorder its parts. RFC 5280 also ignores case and extra spaces.
+func caName(name []pkix.AttributeTypeAndValue) string {
+	emailAddress := asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 1} // which a list may lack by itself
 	var parts []string
-	for _, part := range slices.Concat(n.ToRDNSequence()...) {
+	for _, part := range name {
+		if part.Type.Equal(emailAddress) {
+			continue
+		}
 		words := strings.Fields(strings.ToLower(fmt.Sprint(part.Value)))
 		parts = append(parts, fmt.Sprintf("%s=%q", part.Type, words))
 	}
@@ -60,7 +70,7 @@ func parseRevoked(f file, text []byte) (*revoked, []*x509.RevocationList, error)
 		if err != nil {
 			return nil, nil, f.wrong("%w", err)
 		}
-		issuer := caName(list.Issuer)
+		issuer := caName(list.Issuer.Names)
 		for _, c := range list.RevokedCertificateEntries {
 			all[revocation{issuer, c.SerialNumber.String()}] = true
 		}
@@ -139,7 +149,7 @@ func (s *Source) remarkList(f file, list *x509.RevocationList) {
 			zap.String("file", f.path), issuer, zap.Time("next_update", list.NextUpdate))
 	}
 	t := s.trust()
-	isIssuer := func(c *x509.Certificate) bool { return caName(c.Subject) == caName(list.Issuer) }
+	isIssuer := func(c *x509.Certificate) bool { return slices.Contains(namesOfCA(c.Subject), caName(list.Issuer.Names)) }
 	if t.authorities != nil && !slices.ContainsFunc(t.authorities, isIssuer) {
 		s.log.Warn("the revocation list of the "+s.o.Port+" port was not issued by a CA in "+t.flag+": unless it is by an intermediate one, it revokes nothing",
 			zap.String("file", f.path), issuer)

@@ -47,6 +47,8 @@ func TestListsOfOtherPrograms(t *testing.T) {
 		{"cfssl reorders and drops parts", long, strings.Replace(long, "O=Example", "O=Other", 1), cfsslFile(t, "long.der")},
 		{"cfssl without a common name", "/O=Example", "/O=Other", cfsslFile(t, "nameless.der")},
 		{"OpenSSL keeps the name", long, "/CN=pando CA", opensslList(t, long)},
+		{"OpenSSL tells domains apart", "/DC=prod/CN=CA", "/DC=test/CN=CA", opensslList(t, "/DC=prod/CN=CA")},
+		{"OpenSSL without the e-mail address", "/DC=org/CN=CA/emailAddress=ca@example.org", "/CN=other", opensslList(t, "/DC=org/CN=CA")},
 		{"OpenSSL with other case and spaces", "/CN=pando CA", "/O=pando CA", opensslList(t, "/CN=Pando  ca")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
