@@ -77,7 +77,7 @@ func (t *Transport) logForeign(err error) {
 	switch {
 	case !due:
 	case foreign.FromGateway():
-		t.log.Info(foreign.Error(), dropped, logmark.Routine)
+		t.log.Info(foreign.Error(), dropped)
 	default:
 		t.log.Warn(foreign.Error(), logmark.Advice("This member ignores that server. Check the peer URL, DNS, and "+
 			"any proxy between the members (docs/reference/troubleshooting.md)"), dropped)
