@@ -17,7 +17,7 @@ import (
 
 // pretend answers on a stopped member's peer URL as another etcd would at /version: with its own
 // version and the cluster's. It counts the raft requests that it gets.
-func (g *rig) pretend(m *cluster.Member, versions *atomic.Pointer[[2]string]) (raftRequests *atomic.Int32, stop func()) {
+func (g *rig) pretend(m *cluster.Member, clusterID string, versions *atomic.Pointer[[2]string]) (raftRequests *atomic.Int32, stop func()) {
 	g.t.Helper()
 	raftRequests = new(atomic.Int32)
 	l, err := net.Listen("tcp", m.PeerAddress())
@@ -29,6 +29,10 @@ func (g *rig) pretend(m *cluster.Member, versions *atomic.Pointer[[2]string]) (r
 		case r.URL.Path == "/version":
 			now := versions.Load()
 			fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%q}`, now[0], now[1])
+			return
+		case r.URL.Path == "/members":
+			w.Header().Set("X-Etcd-Cluster-ID", clusterID)
+			fmt.Fprint(w, "[]")
 			return
 		case r.URL.Path == "/raft" || strings.HasPrefix(r.URL.Path, "/raft/s"):
 			raftRequests.Add(1)
@@ -61,6 +65,7 @@ func TestRefusedVersions(t *testing.T) {
 	t.Parallel()
 	g := startEtcds(t, 2)
 	pando, other := g.Members()[0], g.Members()[1]
+	clusterID := pando.MustPut("/k", "0").Header.Get("X-Etcd-Cluster-ID")
 	pando.Stop()
 	g.refusedStart(pando, "lease checkpoints", "--experimental-enable-lease-checkpoint")
 	other.Stop()
@@ -68,7 +73,7 @@ func TestRefusedVersions(t *testing.T) {
 	// until its exec.
 	var pretended atomic.Pointer[[2]string]
 	pretended.Store(new([2]string))
-	requests, stop := g.pretend(other, &pretended)
+	requests, stop := g.pretend(other, clusterID, &pretended)
 	for reason, versions := range map[string][2]string{
 		"all members have to change together": {"3.7.1", "3.7.0"},
 		"3.4.4, 3.5.3 and their":              {"3.5.2", "3.5.0"},
@@ -85,7 +90,7 @@ func TestRefusedVersions(t *testing.T) {
 	pando.Start()
 	other.Stop()
 	pretended.Store(&[2]string{"3.6.4", "3.5.0"})
-	requests, stop = g.pretend(other, &pretended)
+	requests, stop = g.pretend(other, clusterID, &pretended)
 	pando.AwaitLog("runs etcd 3.6.4 and is kept out")
 	if _, err := pando.Put("/k", "1"); err == nil {
 		t.Error("a write without a quorum")
