@@ -162,7 +162,7 @@ func (w *world) unharmedBy(odd func()) error {
 }
 
 func TestOddRequestsHarmNobody(t *testing.T) {
-	need.Long(t)
+	need.Full(t)
 	t.Parallel()
 	w := newWorld(t, cluster.At(t, ""))
 	for _, odd := range oddRequests {

@@ -22,7 +22,7 @@ import (
 	"pando/test/harness/server/content"
 )
 
-// impatience is how long an impatient client waits, as etcdctl does.
+// impatience is how long an impatient client waits. etcdctl waits for about as long.
 const impatience = 1100 * time.Millisecond
 
 // world is three voters and a standby, each behind a relay, and a proxy with the default settings.
@@ -39,7 +39,11 @@ type world struct {
 }
 
 func newWorld(t *testing.T, binary cluster.Binary) *world {
-	c := cluster.New(t, cluster.Options{Size: 3, Binary: binary})
+	o := cluster.Options{Size: 3, Binary: binary}
+	if binary.Kind != cluster.Pando {
+		o.Args = []string{"--strict-reconfig-check=false"} // or etcd adds no member in its first five seconds
+	}
+	c := cluster.New(t, o)
 	w := &world{
 		Cluster: c, t: t, http: server.HTTPClient(nil),
 		relays: map[*cluster.Member]*relay{}, byID: map[string]*cluster.Member{},
@@ -54,7 +58,7 @@ func newWorld(t *testing.T, binary cluster.Binary) *world {
 	}
 	c.StartAll()
 	direct := content.Connect(t, voters[0].Endpoint)
-	server.Eventually(t, "to add the standby", func() error { // etcd refuses in its first five seconds
+	server.Eventually(t, "to add the standby", func() error {
 		_, err := pb.NewClusterClient(direct.ActiveConnection()).MemberAdd(server.Context(t),
 			&pb.MemberAddRequest{PeerURLs: []string{w.standby.PeerURL}, IsLearner: true})
 		if strings.Contains(fmt.Sprint(err), "already exist") {
@@ -79,7 +83,7 @@ func newWorld(t *testing.T, binary cluster.Binary) *world {
 	return w
 }
 
-// holdLock takes the lock and the election "held" for the rest of the test.
+// holdLock takes the lock "held" for the rest of the test, and grants a lease for those who wait.
 func (w *world) holdLock(direct *clientv3.Client) {
 	server.Eventually(w.t, "the lock", func() error {
 		lease, err := direct.Grant(server.Context(w.t), 3600)
