@@ -21,8 +21,8 @@
 //   - The proxy's one question is who leads (Proxy.check). It finds another cluster, a silent member and a member without a
 //     leader. Failed requests count too, because a member can pass every question and still fail its clients.
 //
-// The package asks of its caller: an HTTP server that keeps the limits of a client port, given to Attach; StopWatches, then the end of that server, then
-// Close.
+// The package asks of its caller: an HTTP server that keeps the limits of a client port, given to Attach; StopWatches, then the
+// end of that server, then Close.
 package proxy
 
 import (

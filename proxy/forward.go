@@ -58,14 +58,15 @@ func (p *Proxy) forwarder() http.Handler {
 	return h
 }
 
-// forwardedFor is the header X-Forwarded-For with the client at its end. The header is empty for a
-// client of a Unix socket, because a member would take the last entry for that client's address.
+// forwardedFor is the header X-Forwarded-For with the client at its end. A client of a Unix socket has
+// no address, so a member would believe the last entry of that client's own list.
 func forwardedFor(r *http.Request) string {
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
-		return ""
+	chain := r.Header["X-Forwarded-For"]
+	host, _, err := net.SplitHostPort(r.RemoteAddr) // "" after an error
+	if err != nil && len(chain) > 0 {
+		return "unknown" // an empty header would stand for the proxy's own machine
 	}
-	return strings.Join(append(slices.Clip(r.Header["X-Forwarded-For"]), host), ", ")
+	return strings.Join(append(slices.Clip(chain), host), ", ")
 }
 
 // bufferSize is how much of an answer is in memory.

@@ -16,8 +16,10 @@ import (
 func TestSocketClientHasNoAddress(t *testing.T) {
 	t.Parallel()
 	m := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--self", "--trusted-proxies", "127.0.0.1"}})
-	server.Put(t, m.Endpoint, "/other/password", "secret")
-	server.Put(t, m.Endpoint, "/_self/10.0.0.7/app", "/other")
+	for address, key := range map[string]string{"10.0.0.7": "/other", "127.0.0.1": "/own"} {
+		server.Put(t, m.Endpoint, key+"/password", "secret of "+address)
+		server.Put(t, m.Endpoint, "/_self/"+address+"/app", key)
+	}
 	o := server.Proxy("default=" + m.Peer)
 	o.Client = server.FreeAddr(t)
 	socket := (&url.URL{Scheme: "unix", Path: filepath.Join(t.TempDir(), "s")}).String()
@@ -25,11 +27,15 @@ func TestSocketClientHasNoAddress(t *testing.T) {
 	p := server.Start(t, o)
 
 	client := endpoint.NewClient(endpoint.Options{})
-	for at, mapped := range map[string]bool{p.Endpoint: true, socket: false} {
-		_, text, err := server.Fetch(client, http.MethodGet, at+"/v2/self?recursive=true", "", "X-Forwarded-For", "10.0.0.7")
+	for _, c := range []struct{ at, claims, gets string }{
+		{p.Endpoint, "10.0.0.7", "10.0.0.7"}, {socket, "10.0.0.7", ""}, {socket, "", "127.0.0.1"},
+	} {
+		_, text, err := server.Fetch(client, http.MethodGet, c.at+"/v2/self?recursive=true", "", "X-Forwarded-For", c.claims)
 		must.Succeed(t, err)
-		if strings.Contains(text, "secret") != mapped {
-			t.Errorf("%s responds with %s", at, text)
+		_, owner, _ := strings.Cut(text, "secret of ")
+		owner, _, _ = strings.Cut(owner, `"`)
+		if owner != c.gets {
+			t.Errorf("%+v: the response is %s", c, text)
 		}
 	}
 }
