@@ -114,6 +114,9 @@ const (
 	Accessory
 )
 
+// Keep is where the manual's recipes set old data aside, inside the data directory. Pando never changes it.
+const Keep = ".keep"
+
 // KindOf classifies a name at the top of a data directory.
 func KindOf(name string) Kind {
 	switch name {
@@ -124,7 +127,7 @@ func KindOf(name string) Kind {
 	case PendingBackup, PendingBackup + StagingSuffix, Restoring, PKI, PKI + StagingSuffix,
 		SelfSigned, Backups, Journal, Journal + StagingSuffix:
 		return Accessory
-	case "lost+found", ".snapshot", ".zfs", ".keep", ".gitkeep": // they come with a volume
+	case "lost+found", ".snapshot", ".zfs", Keep, ".gitkeep": // they come with a volume
 		return Accessory
 	}
 	if strings.HasPrefix(name, Member) {

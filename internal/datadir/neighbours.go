@@ -25,16 +25,22 @@ func Neighbours(dir string) []string {
 	return membersNextTo(dir, func(other string) bool { return strings.HasSuffix(other, DefaultSuffix) })
 }
 
-// MovedAside returns the directories such as DIR.old that may have a member.
+// MovedAside returns the directories that may have a member's earlier data: those such as DIR.old, and
+// those in DIR/.keep, where the manual's recipes put it.
 func MovedAside(dir string) []string {
-	return membersNextTo(dir, func(other string) bool { return strings.HasPrefix(other, dir+".") })
+	beside := membersNextTo(dir, func(other string) bool { return strings.HasPrefix(other, dir+".") })
+	return append(beside, membersIn(filepath.Join(dir, Keep), func(string) bool { return true })...)
 }
 
-func membersNextTo(dir string, named func(path string) bool) (found []string) {
-	entries, _ := os.ReadDir(filepath.Dir(dir)) // whoever makes dir reports the error
+func membersNextTo(dir string, named func(path string) bool) []string {
+	return membersIn(filepath.Dir(dir), func(other string) bool { return other != dir && named(other) })
+}
+
+func membersIn(parent string, named func(path string) bool) (found []string) {
+	entries, _ := os.ReadDir(parent) // a directory that cannot be read shows no members
 	for _, e := range entries {
-		other := filepath.Join(filepath.Dir(dir), e.Name())
-		if other == dir || !named(other) {
+		other := filepath.Join(parent, e.Name())
+		if !named(other) {
 			continue
 		}
 		if _, err := os.Stat(InMember(other)); err == nil || os.IsPermission(err) || IsSelfManaged(other) {
