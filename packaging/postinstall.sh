@@ -84,6 +84,7 @@ the settings and the data to Pando's own service:
     tr '\0' '\n' <"/proc/$(systemctl show -p MainPID etcd | cut -d= -f2-)/environ" |
       grep -E '^(ETCD_|PANDO_|AWS_)' >>/etc/default/pando &&
     data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/pando | tail -1) && ls -d "${data:?}/member" &&
+    ! mountpoint "$data" && mkdir -p /var/lib/pando && rmdir /var/lib/pando &&
     systemctl disable --now etcd &&
     mv -T "$data" /var/lib/pando && chown -R pando: /var/lib/pando &&
     sed -i '/^ETCD_DATA_DIR=/d' /etc/default/pando &&
