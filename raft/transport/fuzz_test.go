@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strconv"
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -74,7 +75,8 @@ func FuzzGuard(f *testing.F) {
 		w := serve(n.HTTP(), method, path, map[string]string{
 			"X-Server-From": from, "X-Server-Version": version, "X-Etcd-Cluster-ID": cluster, "X-Raft-To": to,
 		}, body)
-		if cluster != hex(testCluster) && w.Code == http.StatusNoContent {
+		named, _ := strconv.ParseUint(cluster, 16, 64) // an ID may have capitals and leading zeros
+		if named != testCluster && w.Code == http.StatusNoContent {
 			t.Errorf("%s %s of another cluster is served", method, path)
 		}
 	})
