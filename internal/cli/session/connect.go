@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 
@@ -165,8 +166,8 @@ func (s *Session) impliesTLS(chosen clusterSetting) bool {
 	case !tlsvars.V3.IsSet() && !tlsvars.V3SkipsVerification():
 		return false
 	}
-	inVariable := chosen.value != "" && !chosen.isFlag
-	return s.userOfV3() != "" || (s.V3 && inVariable)
+	endpointsOfV3 := !chosen.isFlag && chosen.value != "" && chosen.value == os.Getenv("ETCDCTL_ENDPOINTS")
+	return s.userOfV3() != "" || (s.V3 && endpointsOfV3)
 }
 
 // SplitURLs reads a list of URLs as the server's flags do. Blanks and semicolons separate them as well.

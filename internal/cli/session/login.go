@@ -15,7 +15,9 @@ func (s *Session) credentials() (name, password string, err error) {
 	name, password, complete := strings.Cut(given, ":")
 	file := s.passwordFile
 	passwordInFlag := s.username != "" && password != ""
-	if file == "" && (!passwordInFlag || s.Etcdctl) {
+	passwordOfV3 := s.userOfV3() != "" && (complete || s.passwordOfV3(name) != "")
+	outranksFile := (passwordInFlag && !s.Etcdctl) || passwordOfV3
+	if file == "" && !outranksFile {
 		file = s.Variable("PASSWORD_FILE")
 	}
 	switch {
