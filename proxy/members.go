@@ -134,9 +134,8 @@ func (p *Proxy) askAll() []reply {
 }
 
 // mostSay finds the list that most of the replies agree on; of several, one of the cluster that was known before.
-// Another cluster has to answer at most peer URLs, or it could win while the members are down.
 func (p *Proxy) mostSay(replies []reply) (*Cluster, error) {
-	votes, answers := map[string]int{}, map[uint64]int{}
+	votes := map[string]int{}
 	var best *Cluster
 	score := 0
 	var failed error
@@ -145,7 +144,6 @@ func (p *Proxy) mostSay(replies []reply) (*Cluster, error) {
 			failed = errors.Join(failed, r.err)
 			continue
 		}
-		answers[r.ID]++
 		ballot := fmt.Sprint(r.ID, strings.Join(r.PeerURLs, ","), strings.Join(r.ClientURLs, ","))
 		votes[ballot] += 2
 		now := votes[ballot]
@@ -158,12 +156,6 @@ func (p *Proxy) mostSay(replies []reply) (*Cluster, error) {
 	}
 	if best == nil {
 		return nil, failed
-	}
-	known := p.cluster.Load()
-	foreign := known != 0 && best.ID != known
-	if foreign && 2*answers[best.ID] <= len(replies) {
-		return nil, fmt.Errorf("only %d of %d peer URLs lead to the new cluster %x; if that is a restore of this cluster, restart the proxy",
-			answers[best.ID], len(replies), best.ID)
 	}
 	return best, nil
 }

@@ -45,7 +45,7 @@ var strangers = map[string]func(t *testing.T, client, peer string){
 	},
 }
 
-// A stranger takes the place of the proxy's member. For a while, it is the only server that answers.
+// A stranger takes the place of the proxy's member.
 func TestStrangerIsNotBelieved(t *testing.T) {
 	need.Full(t)
 	t.Parallel()
@@ -63,13 +63,6 @@ func TestStrangerIsNotBelieved(t *testing.T) {
 			replaced := c.Members()[slices.Index(cluster.Endpoints(c.Members()), known.Endpoints[0])]
 			replaced.Kill()
 			stranger(t, strings.TrimPrefix(replaced.Endpoint, "http://"), replaced.PeerAddress())
-			c.KillAll()
-			server.Until(t, "a refresh", func() bool {
-				return strings.Contains(p.Log(), "cannot refresh") || strings.Contains(p.Log(), "requests go there now")
-			})
-			for _, m := range c.Without(replaced) {
-				m.Launch()
-			}
 			server.AwaitAnswer(t, p.Endpoint+"/v2/keys/k", http.StatusOK, "ours")
 			knows(t, p, c.Members()...)
 		})
@@ -86,5 +79,21 @@ func TestProxyFollowsARestore(t *testing.T) {
 	server.Pando(t, "--endpoints", c.Members()[0].Endpoint, "backup", file)
 	c.Restore(file)
 	p.AwaitLog(t, "requests go there now")
+	server.AwaitAnswer(t, p.Endpoint+"/v2/keys/k", http.StatusOK, "saved")
+}
+
+func TestProxyFollowsARestoreToOneMember(t *testing.T) {
+	need.Full(t)
+	t.Parallel()
+	c, p := start(t, 3)
+	knows(t, p, c.Members()...)
+	m, file := c.Members()[0], filepath.Join(t.TempDir(), "backup")
+	m.MustPut("/k", "saved")
+	server.Pando(t, "--endpoints", m.Endpoint, "backup", file)
+	c.KillAll()
+	m.Wipe()
+	alone := []string{"--name", m.Name, "--initial-cluster", m.Name + "=" + m.PeerURL}
+	server.Pando(t, append([]string{"restore", file, "--data-dir", m.Dir}, alone...)...)
+	m.Start(alone...)
 	server.AwaitAnswer(t, p.Endpoint+"/v2/keys/k", http.StatusOK, "saved")
 }
