@@ -56,12 +56,14 @@ func TestEndOfAProtectedShare(t *testing.T) {
 		t.Run(passwords, func(t *testing.T) {
 			t.Parallel()
 			g := shared(t, "")
+			g.want(200, stranger, "PUT /v2/shares/other")
 			g.protect(passwords)
 			end := []string{"--username", c.root, "share", "--end", "/top/s"}
 			g.pandoFails("--keep "+c.keep, end...)
 			g.pandoFails("--keep "+c.keep, append(end, "--keep", c.open)...)
 			g.ok(g.pando(append(end, "--keep", c.keep)...))
 			g.want(404, c.root, "DELETE /v2/shares/top/s?keep="+c.open)
+			g.want(200, c.root, "DELETE /v2/shares/other?keep="+c.keep) // must not open the first share's history
 			for range 2 {
 				inV2, inV3 := map[string]int{"v2": 200, "v3": 404}[c.keep], map[string]int64{"v3": 1}[c.keep]
 				g.want(inV2, stranger, "GET /v2/keys/top/s/a")
