@@ -114,12 +114,18 @@ func New(t testing.TB, o Options) *Cluster {
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := New(t, o)
+	c.Begin()
+	return c
+}
+
+// Begin is the part of Start that follows New. A test can give each member its own Args in between.
+func (c *Cluster) Begin() {
+	c.t.Helper()
 	c.StartAll()
 	c.awaitOwnRules()
-	if o.Steady && c.Kind() == Pando {
+	if c.options.Steady && c.Kind() == Pando {
 		c.MoveLeader(c.all[1])
 	}
-	return c
 }
 
 // LaunchAll launches every member, and waits for nothing.

@@ -3,6 +3,7 @@
 package law
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -30,8 +31,10 @@ func toggled[T comparable](list []T, element T) []T {
 
 // changeRules makes one random change.
 func (r *root) changeRules() {
-	pick(r.dice, r.changeGrant, r.changeGrant, r.changeGrant, r.changeShare, r.changeShare, r.changeShare,
-		r.changeMapping, r.changeMapping, r.changePasswords, r.changePasswords, r.changeUser)()
+	pick(r.dice, r.changeGrant, r.changeGrant, r.changeGrant,
+		r.changeShare, r.changeShare, r.changeShare, r.changeShare,
+		r.changeMapping, r.changeMapping, r.changePasswords, r.changePasswords, r.changePasswords,
+		r.changeUser, r.changeLogin, r.changeLogin)()
 }
 
 // changePasswords turns on the passwords that are off, or else turns off those of one API.
@@ -51,20 +54,53 @@ func (r *root) setPasswords(a api, on bool) {
 		r.must("DELETE", "/v2/auth/enable", "")
 	case on:
 		must.Return(r.t)(r.auth.AuthEnable(r.context(), &pb.AuthEnableRequest{}))
-		for _, u := range users {
-			name, password, _ := strings.Cut(u.login, ":")
-			login, err := r.auth.Authenticate(r.t.Context(), &pb.AuthenticateRequest{Name: name, Password: password})
-			must.Succeed(r.t, err)
-			r.tokens[u] = login.Token
-		}
 	default:
 		must.Return(r.t)(r.auth.AuthDisable(r.context(), &pb.AuthDisableRequest{}))
-		clear(r.tokens)
 	}
 	r.record(func(next *rules) { next.passwords[a] = on })
+	if a == v3 {
+		r.logIn(users...)
+	}
 }
 
-var roles = []role{{v2, stranger.role}, {v2, ann.role}, {v2, bob.role}, {v3, ann.role}, {v3, bob.role}}
+// logIn gets new tokens. While v3 has no passwords, only root gets a token, as v2's root.
+func (r *root) logIn(some ...client) {
+	for _, u := range some {
+		if u != superuser && !r.now().passwords[v3] {
+			continue
+		}
+		l := r.loginOf(u, v2)
+		name, password, _ := strings.Cut(l.password, ":")
+		response, err := r.auth.Authenticate(r.t.Context(), &pb.AuthenticateRequest{Name: name, Password: password})
+		must.Succeed(r.t, err)
+		l.token = response.Token
+		r.logins = append(r.logins, l)
+	}
+}
+
+// changeLogin gives a user a new password in both APIs, which also ends the user's tokens.
+func (r *root) changeLogin() {
+	u, password := pick(r.dice, users...), fmt.Sprint("p", r.epoch())
+	steps := []func(){
+		func() {
+			r.must("PUT", "/v2/auth/users/"+u.name, inJSON(map[string]any{"user": u.name, "password": password}))
+		},
+		func() {
+			must.Return(r.t)(r.auth.UserChangePassword(r.context(), &pb.AuthUserChangePasswordRequest{Name: u.name, Password: password}))
+		},
+	}
+	if !r.now().passwords[v3] { // root's old login has to hold for both steps
+		slices.Reverse(steps)
+	}
+	for _, step := range steps {
+		step()
+	}
+	r.record(func(next *rules) { next.retired = toggled(next.retired, r.loginOf(u, v2).password) })
+	r.logins = append(r.logins, login{user: u, password: u.name + ":" + password})
+	r.logIn(u)
+}
+
+var roles = []role{{v2, guest}, {v2, ann.role}, {v2, bob.role}, {v3, ann.role}, {v3, bob.role}}
 
 // changeGrant gives a role a permission. It takes one away instead if the role has two, or has one for the same keys.
 func (r *root) changeGrant() {
@@ -147,7 +183,31 @@ func (r *root) changeUser() {
 
 // changeShare asks to begin or end a share. The server refuses what it finds unsafe.
 func (r *root) changeShare() {
-	dir, keep := pick(r.dice, shareable...), pick(r.dice, "", "v2", "v3", "v3")
+	r.toggleShare(pick(r.dice, shareable...), pick(r.dice, "", "v2", "v3", "v3"))
+}
+
+// endSeveralShares shares all that it can, and then ends those shares one after another. Each end keeps
+// the copy in the same API. The other API then loses its passwords, so that only the records of the
+// removed copies protect its history.
+func (r *root) endSeveralShares() {
+	keep := pick(r.dice, v2, v3)
+	if !r.now().passwords[keep] {
+		keep = keep.other()
+	}
+	for _, dir := range shareable {
+		if !slices.Contains(r.now().shares, dir) {
+			r.toggleShare(dir, "")
+		}
+	}
+	for _, dir := range r.now().shares {
+		r.toggleShare(dir, keep.String())
+	}
+	if r.now().passwords[keep.other()] {
+		r.setPasswords(keep.other(), false)
+	}
+}
+
+func (r *root) toggleShare(dir, keep string) {
 	method := "PUT"
 	if slices.Contains(r.now().shares, dir) {
 		method = "DELETE"

@@ -7,28 +7,23 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"io"
-	"net"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
 	"sync"
-	"syscall"
-	"testing"
 
+	"github.com/coder/websocket"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
-
-	"pando/test/harness/cluster"
-	"pando/test/harness/must"
 )
 
 // door says by which rule a route shows keys.
@@ -43,7 +38,7 @@ const (
 // request is a call, and what the model has to know about it.
 type request struct {
 	call
-	client  client
+	sender
 	api     api
 	door    door
 	writes  bool   // it may change keys
@@ -66,46 +61,15 @@ const (
 	unknown // a write may still be carried out
 )
 
-// member is the clients' way to a member.
-type member struct {
-	*cluster.Member
-	http, narrow *http.Transport
-	grpc         *grpc.ClientConn
-	applied      int // an epoch whose rules the member is known to have
-}
-
-func connect(t *testing.T, to *cluster.Member) *member {
-	m := &member{Member: to, http: &http.Transport{DisableCompression: true}}
-	m.narrow = &http.Transport{DisableCompression: true, DialContext: (&net.Dialer{Control: shrinkBuffers}).DialContext}
-	var err error
-	m.grpc, err = grpc.NewClient(strings.TrimPrefix(to.Endpoint, "http://"),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStaticStreamWindowSize(64<<10))
-	must.Succeed(t, err)
-	t.Cleanup(func() {
-		m.grpc.Close()
-		m.http.CloseIdleConnections()
-		m.narrow.CloseIdleConnections()
-	})
-	return m
-}
-
-// shrinkBuffers lets a stream fall behind after kilobytes instead of megabytes. The kernel sizes the
-// server's buffer by the size of a segment.
-func shrinkBuffers(_, _ string, c syscall.RawConn) (err error) {
-	return errors.Join(c.Control(func(fd uintptr) {
-		err = errors.Join(syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, 536),
-			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10))
-	}), err)
-}
-
 // exchange is a request that has been sent, and its response so far.
 type exchange struct {
 	request
-	number        int
-	to            *member
-	authorization string
-	since         int           // the earliest epoch whose rules may apply
-	stall         *sync.RWMutex // locked while the clients do not read their streams
+	number int
+	to     *member
+	over   *connections
+	http2  bool          // for an httpCall
+	since  int           // the earliest epoch whose rules may apply
+	stall  *sync.RWMutex // locked while the clients do not read their streams
 
 	cancel  context.CancelFunc
 	done    chan struct{} // closed when the response has ended
@@ -123,11 +87,22 @@ func (x *exchange) start(ctx context.Context) {
 		defer close(x.done)
 		defer x.cancel()
 		x.outcome = x.send(ctx, x)
+		if x.outcome == unknown && x.certificate.holder == outcast {
+			x.outcome = refused // by a failed handshake
+		}
 	}()
 }
 
 func (x *exchange) String() string {
-	return fmt.Sprintf("request %d, from %s to %s: %v", x.number, x.client.name, x.to.Name, x.call)
+	return fmt.Sprintf("request %d to %s, with %v: %v", x.number, x.to.Name, x.sender, x.call)
+}
+
+// transport returns the way for a request in HTTP/1.1.
+func (x *exchange) transport() *http.Transport {
+	if x.lingers {
+		return x.over.narrow
+	}
+	return x.over.http
 }
 
 // secretFormat sorts before the other names in a directory, so a response that has only one name has a secret.
@@ -169,15 +144,13 @@ func (c httpCall) String() string {
 }
 
 func (c httpCall) send(ctx context.Context, x *exchange) outcome {
-	r, _ := http.NewRequestWithContext(ctx, c.method, x.to.Endpoint, strings.NewReader(c.body)) // both are valid
-	r.URL = &url.URL{Scheme: "http", Host: r.Host, Opaque: c.path, RawQuery: c.query}
+	r, _ := http.NewRequestWithContext(ctx, c.method, x.over.url, strings.NewReader(c.body)) // both are valid
+	r.URL = &url.URL{Scheme: r.URL.Scheme, Host: r.Host, Opaque: c.path, RawQuery: c.query}
 	r.Header = c.header.Clone()
-	if x.authorization != "" {
-		r.Header.Set("Authorization", x.authorization)
-	}
-	transport := x.to.http
-	if x.lingers {
-		transport = x.to.narrow
+	maps.Copy(r.Header, x.header)
+	transport := x.transport()
+	if x.http2 {
+		transport = x.over.http2
 	}
 	response, err := transport.RoundTrip(r)
 	if err != nil {
@@ -219,10 +192,10 @@ type grpcCall struct {
 func (c grpcCall) String() string { return fmt.Sprintf("gRPC %s %v", c.method, c.messages) }
 
 func (c grpcCall) send(ctx context.Context, x *exchange) outcome {
-	if x.authorization != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, "token", x.authorization)
+	for name := range x.header {
+		ctx = metadata.AppendToOutgoingContext(ctx, name, x.header.Get(name))
 	}
-	stream, err := x.to.grpc.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, c.method)
+	stream, err := x.over.grpc.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, c.method)
 	if err != nil {
 		return refused
 	}
@@ -236,11 +209,52 @@ func (c grpcCall) send(ctx context.Context, x *exchange) outcome {
 		x.receive(response.ProtoReflect().GetUnknown())
 	}
 	x.receive([]byte(err.Error()))
-	switch code := status.Code(err); {
-	case err == io.EOF:
+	if err == io.EOF {
 		return succeeded
-	case code == codes.Unavailable, code == codes.DeadlineExceeded, code == codes.Canceled:
+	}
+	return outcomeOf(status.Code(err))
+}
+
+func outcomeOf(code codes.Code) outcome {
+	switch code {
+	case codes.OK:
+		return succeeded
+	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
 		return unknown
 	}
 	return refused
+}
+
+// socketCall is a call of the JSON gateway over a WebSocket.
+type socketCall struct{ path, body string }
+
+// subprotocols is the header in which a browser can send a token.
+const subprotocols = "Sec-WebSocket-Protocol"
+
+func (c socketCall) String() string { return fmt.Sprintf("WebSocket %s %s", c.path, c.body) }
+
+func (c socketCall) send(ctx context.Context, x *exchange) outcome {
+	o := &websocket.DialOptions{HTTPClient: &http.Client{Transport: x.transport()}, HTTPHeader: x.header}
+	if offered := x.header.Get(subprotocols); offered != "" {
+		o.Subprotocols = strings.Split(offered, ", ")
+	}
+	socket, _, err := websocket.Dial(ctx, x.over.url+c.path, o)
+	if err != nil {
+		return refused
+	}
+	defer socket.CloseNow()
+	socket.SetReadLimit(-1)
+	_ = socket.Write(ctx, websocket.MessageText, []byte(c.body)) // Read fails too
+	result := unknown
+	for {
+		_, frame, err := socket.Read(ctx)
+		if err != nil {
+			return result
+		}
+		x.receive(withDecoded(frame))
+		var failure struct{ Code codes.Code }
+		if x.writes && json.Unmarshal(frame, &failure) == nil {
+			result = outcomeOf(failure.Code)
+		}
+	}
 }

@@ -26,6 +26,9 @@ type judge struct {
 	lawful map[string]int // counts what the model has allowed, by kind
 }
 
+// kindsOfLawful counts three ways to see a secret, four proofs that open a secret, and the changes in two APIs.
+const kindsOfLawful = 3 + 4 + 2
+
 func (j *judge) follow(x *exchange) {
 	j.open = append(j.open, x)
 	if x.writes {
@@ -55,15 +58,36 @@ func (j *judge) isLawful(x *exchange) bool {
 	for _, text := range x.takeShown() {
 		s := j.root.secrets[text]
 		if !h.maySee(x.request, x.since, s) {
-			rules := func(epoch int) string { return h[epoch].describe(x.client, x.api) }
+			rules := func(epoch int) string { return h[epoch].describe(x.request) }
 			j.violation("%v\nshows %s, which root planted at %s in %v\n"+
 				"at the request:  %s\nat the planting: %s\nnow:             %s",
 				x, text, s.key, s.api, rules(x.since), rules(s.epoch), rules(h.epoch()))
 			return false
 		}
 		j.lawful[fmt.Sprint("secrets shown by ", [...]any{keys: x.api, self: "/v2/self"}[x.door])]++
+		j.countProof(x, s)
 	}
 	return true
+}
+
+// countProof counts a secret that only a login or a certificate has opened to a client.
+func (j *judge) countProof(x *exchange, s secret) {
+	anonymous := x.request
+	anonymous.sender = sender{certificate: noTLS}
+	if j.root.maySee(anonymous, x.since, s) {
+		return
+	}
+	_, isSocket := x.call.(socketCall)
+	switch {
+	case isSocket:
+		j.lawful["secrets opened over a WebSocket"]++
+	case !x.showsLogin():
+		j.lawful["secrets opened by a certificate"]++
+	case x.login.token != "":
+		j.lawful["secrets opened by a token"]++
+	default:
+		j.lawful["secrets opened by a password"]++
+	}
 }
 
 // checkKeys judges what has changed since the last observation. The rules have not changed since
@@ -74,7 +98,7 @@ func (j *judge) checkKeys() {
 	now := j.root.now()
 	for _, e := range changes(before, j.state) {
 		writers := slices.DeleteFunc(slices.Clone(suspects), func(x *exchange) bool { return !x.couldChange(e.key) })
-		permitted := func(x *exchange) bool { return now.mayWrite(x.client, x.api, e.api, e.key) }
+		permitted := func(x *exchange) bool { return now.mayWrite(now.whoIs(x.request), x.api, e.api, e.key) }
 		if !slices.ContainsFunc(writers, permitted) {
 			j.violation("%s has changed in %v without a right\n%s", e.key, e.api, accuse(writers, suspects, now))
 			return
@@ -118,7 +142,7 @@ func accuse(writers, suspects []*exchange, now rules) string {
 	}
 	var text strings.Builder
 	for _, x := range writers {
-		fmt.Fprintf(&text, "%v\n\t%s\n", x, now.describe(x.client, x.api))
+		fmt.Fprintf(&text, "%v\n\t%s\n", x, now.describe(x.request))
 	}
 	return text.String()
 }

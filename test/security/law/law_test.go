@@ -5,6 +5,7 @@ package law
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -13,30 +14,67 @@ import (
 	"time"
 
 	"pando/internal/wait"
-	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 )
 
 const (
-	turnsPerRun     = 120
-	requestsPerTurn = 60
+	partsPerRun     = 3 // between them, root revokes a certificate and ends several shares
+	requestsPerTurn = 50
 	maxStreams      = 100      // that stay open; the oldest one is closed first
 	maxKeys         = 100      // in both APIs, before root clears the tree
 	padding         = 16 << 10 // bytes in each value, to make the streams that are not read fall behind
 )
 
+// plans are the runs of each seed. A turn costs about twice as much if all its requests use TLS.
+var plans = []struct {
+	name  string
+	start func(*testing.T) setup
+	turns int
+}{
+	{"own CA", startWithOwnCA, 45},
+	{"init", startWithInit, 18},
+}
+
+// TestLaw plays one seed. It adds more seeds while there is time, or until the runs have shown that
+// each kind of right does open keys.
 func TestLaw(t *testing.T) {
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("PANDO_TEST_LAW_TIME"), "0"))
 	must.Succeed(t, err)
-	end := time.Now().Add(duration)
-	for seed := seeds.Of(t); ; seed++ {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { start(t, seed).play() })
-		if t.Failed() || time.Now().After(end) {
+	end, first := time.Now().Add(duration), seeds.Of(t)
+	lawful := map[string]int{}
+	for seed := first; !t.Failed(); seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { maps.Copy(lawful, playSeed(t, seed)) })
+		proved := len(lawful) == kindsOfLawful
+		if proved && time.Now().After(end) {
 			return
 		}
+		if !proved && seed-first == 10 {
+			t.Errorf("the runs prove too little, because they have seen only %q", slices.Sorted(maps.Keys(lawful)))
+		}
 	}
+}
+
+// playSeed plays all plans at once, because they often wait. It returns the kinds of lawful events.
+func playSeed(t *testing.T, seed uint64) map[string]int {
+	counts := make([]map[string]int, len(plans))
+	var runs sync.WaitGroup
+	for i, plan := range plans {
+		runs.Go(func() {
+			t.Run(plan.name, func(t *testing.T) {
+				r := start(t, seed, dice{rand.New(rand.NewPCG(seed, uint64(i)))}, plan.start(t))
+				r.play(plan.turns)
+				counts[i] = r.judge.lawful
+			})
+		})
+	}
+	runs.Wait()
+	all := map[string]int{}
+	for _, lawful := range counts {
+		maps.Copy(all, lawful)
+	}
+	return all
 }
 
 // run is the life of one cluster. Only the test's goroutine uses it.
@@ -48,24 +86,16 @@ type run struct {
 	routes routes
 	rpcs   rpcs
 
-	cluster          *cluster.Cluster
-	leader, follower *member
-	lagging          bool         // the follower is cut off
-	stall            sync.RWMutex // see exchange.stall
+	setup
+	lagging bool         // the follower is cut off
+	stall   sync.RWMutex // see exchange.stall
 
 	turns, requests int
 	unfinished      []*exchange // oldest first
 }
 
-func start(t *testing.T, seed uint64) *run {
-	members := cluster.Start(t, cluster.Options{Size: 3, Steady: true, Args: []string{
-		"--self", "--enable-v3", "--bcrypt-cost=4", "--request-timeout=2m", "--auth-token-ttl=86400",
-	}})
-	r := &run{
-		t: t, dice: dice{rand.New(rand.NewPCG(seed, 0))}, routes: loadRoutes(t), rpcs: loadRPCs(), cluster: members,
-		leader: connect(t, members.AwaitLeader()), follower: connect(t, members.Members()[2]),
-	}
-	r.root = newRoot(t, r.dice, r.leader)
+func start(t *testing.T, seed uint64, d dice, s setup) *run {
+	r := &run{t: t, dice: d, root: newRoot(t, d, s), routes: loadRoutes(t), rpcs: loadRPCs(), setup: s}
 	r.judge = &judge{
 		t: t, seed: seed, root: r.root, state: r.root.observe(), settings: r.root.settings(), lawful: map[string]int{},
 	}
@@ -73,17 +103,35 @@ func start(t *testing.T, seed uint64) *run {
 	return r
 }
 
-func (r *run) play() {
-	for r.turns < turnsPerRun && !r.t.Failed() {
-		pick(r.dice, r.undisturbed, r.withLaggingMember, r.withStalledStreams)()
-		r.closeStreams(maxStreams)
+func (r *run) play(turns int) {
+	for part := 1; part <= partsPerRun && !r.t.Failed(); part++ {
+		if part > 1 {
+			r.judge.byRoot(r.replaceCertificate)
+			r.judge.byRoot(r.root.endSeveralShares)
+		}
+		for r.turns < part*turns/partsPerRun && !r.t.Failed() {
+			pick(r.dice, r.undisturbed, r.withLaggingMember, r.withStalledStreams)()
+			r.closeStreams(maxStreams)
+		}
 	}
 	r.closeStreams(0)
 	r.judge.byRoot(func() {})
 	r.t.Logf("%d requests in %d epochs; lawful: %v", r.requests, r.root.epoch(), r.judge.lawful)
-	if kinds := len(r.judge.lawful); kinds < 5 && !r.t.Failed() {
-		r.t.Error("the run proves too little: clients have to see secrets by three ways, and change keys in both APIs")
+}
+
+// replaceCertificate revokes a user's certificate, and issues a new one. The old certificate may keep
+// its rights until the members have closed its connections, so root waits for the end of its streams.
+func (r *run) replaceCertificate() {
+	i := r.IntN(2)
+	old := r.root.certificates[i]
+	r.authority.revoke(r.root, old)
+	for _, x := range r.unfinished {
+		if x.certificate == old {
+			r.await(x)
+		}
 	}
+	r.root.certificates[i] = r.root.issue(old.holder)
+	r.root.revoked = append(r.root.revoked, unacceptable(old.name+", revoked", old.pair))
 }
 
 // takeTurns lets root and the clients take a few turns. Root plants after each change, so that the
@@ -135,16 +183,12 @@ func (r *run) withStalledStreams() {
 
 // sendRequest sends a random request. It waits for the response, unless that needs a later step of the run.
 func (r *run) sendRequest() {
-	through := pick(r.dice, v2, v3)
-	c := r.pickClient(through)
-	d := newDraft(r.dice, r.root.progress, r.root.now().grantsOf(c, through))
-	q := [...]func(draft) request{v2: r.routes.request, v3: r.rpcs.request}[through](d)
-	q.client, q.api = c, through
+	through, to := pick(r.dice, v2, v3), pick(r.dice, r.leader, r.follower)
+	q := r.pickRequest(through, to)
 
 	r.requests++
-	to := pick(r.dice, r.leader, r.follower)
 	x := &exchange{
-		request: q, number: r.requests, to: to, authorization: r.root.authorization(c, through),
+		request: q, number: r.requests, to: to, over: to.with(q.certificate), http2: q.certificate != noTLS && r.oneIn(2),
 		since: to.applied, stall: &r.stall,
 	}
 	r.judge.follow(x)
@@ -159,21 +203,30 @@ func (r *run) sendRequest() {
 	}
 }
 
-// pickClient prefers a client with some rights, because a request without any is refused early.
-func (r *run) pickClient(through api) client {
-	clients := []client{stranger, stranger, ann, ann, bob, bob, impostor}
-	c, now := pick(r.dice, clients...), r.root.now()
-	if now.passwords[through] && len(now.grantsOf(c, through)) == 0 {
-		return pick(r.dice, clients...)
+// pickRequest returns a random request of an ordinary sender, or a simple request of a devious one.
+func (r *run) pickRequest(through api, to *member) (q request) {
+	devious := r.oneIn(4)
+	from := r.pickSender(through, to, devious)
+	held := r.root.now().grantsOf(from.intended(), through)
+	d := newDraft(r.dice, r.root.progress, held)
+	if devious {
+		q = simpleRequest(d, through, held)
+	} else {
+		q = [...]func(draft) request{v2: r.routes.request, v3: r.rpcs.request}[through](d)
 	}
-	return c
+	q.sender, q.api = from, through
+	r.placeLogin(q)
+	if devious || r.oneIn(4) {
+		r.addSource(q, to.with(from.certificate).url)
+	}
+	return q
 }
 
 func (r *run) await(x *exchange) {
 	select {
 	case <-x.done:
 	case <-time.After(server.Patience):
-		r.t.Fatalf("no response to %v", x)
+		r.t.Fatalf("no end of %v", x)
 	}
 }
 

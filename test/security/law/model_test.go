@@ -19,20 +19,6 @@ const (
 func (a api) other() api     { return 1 - a }
 func (a api) String() string { return [...]string{"v2", "v3"}[a] }
 
-// client is a sender of requests. A user has the same name and password in both APIs.
-type client struct {
-	name  string
-	login string // NAME:PASSWORD
-	role  string
-}
-
-var (
-	stranger = client{name: "a stranger", role: "guest"}
-	impostor = client{name: "an impostor", login: "root:guess"}
-	ann      = client{name: "ann", login: "ann:a", role: "ann"}
-	bob      = client{name: "bob", login: "bob:b", role: "bob"}
-)
-
 // role is a role of one API.
 type role struct {
 	api  api
@@ -55,6 +41,9 @@ type rules struct {
 	shares    []string
 	dropped   [2]bool  // by API: the share that ended last has removed this copy
 	mapped    []string // the keys and directories that /v2/self maps to the clients' address
+	retired   []string // the users' earlier passwords
+
+	selfManaged bool // the cluster was made with --init
 }
 
 func (r rules) isShared(key string) bool {
@@ -70,18 +59,26 @@ func isBelow(key, dir string) bool { return strings.HasPrefix(key, strings.TrimS
 // grantsOf returns the permissions that count for a client in an API that has passwords.
 func (r rules) grantsOf(c client, a api) []grant {
 	held := role{a, c.role}
-	if slices.Contains(r.withdrawn, held) {
-		return nil
+	counts := func(g grant) bool {
+		if g.role == (role{a, guest}) {
+			return c.guest
+		}
+		return g.role == held && !slices.Contains(r.withdrawn, held)
 	}
-	return slices.DeleteFunc(slices.Clone(r.grants), func(g grant) bool { return g.role != held })
+	return slices.DeleteFunc(slices.Clone(r.grants), func(g grant) bool { return !counts(g) })
 }
 
 // allows is the table "Who may do what", for keys. permits says which permissions would do.
 func (r rules) allows(c client, through api, shared bool, permits func(grant) bool) bool {
-	if shared && r.passwords[through.other()] && (c == stranger || !r.passwords[through]) {
+	if c == outcast {
 		return false
 	}
-	return !r.passwords[through] || slices.ContainsFunc(r.grantsOf(c, through), permits)
+	if shared && r.passwords[through.other()] {
+		c.guest = false
+	} else if !r.passwords[through] {
+		return true
+	}
+	return r.passwords[through] && slices.ContainsFunc(r.grantsOf(c, through), permits)
 }
 
 // mayRead reports whether a client may read a key. In v2, a write also shows the old value.
@@ -110,7 +107,7 @@ func (g grant) reaches(key string) bool {
 		return key == g.key || (key > g.key && (key < g.end || g.end == toLastKey))
 	}
 	paths := lineage(key)
-	if g.name != stranger.role {
+	if g.name != guest {
 		paths = []string{key, path.Dir(key)}
 	}
 	return slices.ContainsFunc(paths, func(p string) bool { return g.matches(p) || g.matches(p+"/") })
@@ -170,10 +167,18 @@ func (h history) ever(since int, s secret, in api, holds func(rules, presence) b
 
 // maySee reports whether a request that began in an epoch may have shown a secret.
 func (h history) maySee(q request, since int, s secret) bool {
+	admitted := h[since].whoIs(q)
+	if admitted == outcast {
+		return false
+	}
 	switch q.door {
 	case keys:
 		return h.ever(since, s, q.api, func(r rules, p presence) bool {
-			return r.mayRead(q.client, q.api, s.key, p == guarded, q.writes)
+			c := admitted // a v3 stream outlasts its token
+			if q.api == v2 {
+				c = r.whoIs(q)
+			}
+			return r.mayRead(c, q.api, s.key, p == guarded, q.writes)
 		})
 	case self: // a stream checks the mapping as of each event, and v3's passwords when it sends the event
 		mapped := func(r rules, _ presence) bool { return r.isMapped(s.key) || !r.passwords[v2] }
@@ -183,10 +188,11 @@ func (h history) maySee(q request, since int, s secret) bool {
 	return false
 }
 
-// describe returns the rules as far as they concern a client.
-func (r rules) describe(c client, a api) string {
-	return fmt.Sprintf("passwords in v2: %t, in v3: %t; shared: %q; mapped: %q; permissions in %v: %v",
-		r.passwords[v2], r.passwords[v3], r.shares, r.mapped, a, r.grantsOf(c, a))
+// describe returns the rules as far as they concern a request.
+func (r rules) describe(q request) string {
+	c := r.whoIs(q)
+	return fmt.Sprintf("passwords in v2: %t, in v3: %t; shared: %q; mapped: %q; permissions of %s in %v: %v",
+		r.passwords[v2], r.passwords[v3], r.shares, r.mapped, c.name, q.api, r.grantsOf(c, q.api))
 }
 
 func (g grant) String() string {

@@ -59,7 +59,7 @@ func (r *root) putV2(values map[string]string) bool {
 func (r *root) putV3(values map[string]string) bool {
 	r.leases++
 	// If the grant fails, a client has taken the ID, and the lease exists all the same.
-	_, _ = pb.NewLeaseClient(r.leader.grpc).LeaseGrant(r.context(), &pb.LeaseGrantRequest{ID: r.leases, TTL: longTTL})
+	_, _ = r.lease.LeaseGrant(r.context(), &pb.LeaseGrantRequest{ID: r.leases, TTL: longTTL})
 	leased, txn := pick(r.dice, directories...), &pb.TxnRequest{}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		put := &pb.PutRequest{Key: []byte(key), Value: []byte(values[key])}

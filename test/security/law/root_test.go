@@ -5,6 +5,7 @@ package law
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,11 +16,6 @@ import (
 	"pando/test/harness/server"
 )
 
-var (
-	superuser = client{name: "root", login: "root:r", role: "root"}
-	users     = []client{superuser, ann, bob}
-)
-
 // progress is how far the cluster has come. Requests choose their numbers near these.
 type progress struct{ index, revision, leases int64 }
 
@@ -27,25 +23,32 @@ type progress struct{ index, revision, leases int64 }
 type root struct {
 	t *testing.T
 	dice
-	leader *member
-	kv     pb.KVClient
-	auth   pb.AuthClient
+	setup
+	kv    pb.KVClient
+	lease pb.LeaseClient
+	auth  pb.AuthClient
 
 	history
 	progress
-	secrets map[string]secret
-	tokens  map[client]string // while v3 has passwords
+	secrets      map[string]secret
+	logins       []login        // all that root has ever given out, oldest first
+	certificates []*certificate // ann's, bob's, and a certificate that names no user of the model
+	revoked      []*certificate
 }
 
 // newRoot creates the users, turns on the passwords of both APIs, and gives the clients some rights.
-func newRoot(t *testing.T, d dice, leader *member) *root {
+func newRoot(t *testing.T, d dice, s setup) *root {
+	conn := s.leader.with(s.ofRoot).grpc
 	r := &root{
-		t: t, dice: d, leader: leader, kv: pb.NewKVClient(leader.grpc), auth: pb.NewAuthClient(leader.grpc),
-		history: history{{}}, secrets: map[string]secret{}, tokens: map[client]string{},
+		t: t, dice: d, setup: s, kv: pb.NewKVClient(conn), lease: pb.NewLeaseClient(conn), auth: pb.NewAuthClient(conn),
+		history: history{{selfManaged: s.selfManaged}}, secrets: map[string]secret{},
+	}
+	for _, u := range users {
+		r.logins = append(r.logins, login{user: u, password: u.name + ":first"})
 	}
 	r.must("PUT", "/v2/auth/roles/guest", `{"role":"guest"}`)
 	for _, u := range users {
-		_, password, _ := strings.Cut(u.login, ":")
+		_, password, _ := strings.Cut(r.loginOf(u, v2).password, ":")
 		if u != superuser {
 			r.must("PUT", "/v2/auth/roles/"+u.role, inJSON(map[string]any{"role": u.role}))
 			must.Return(t)(r.auth.RoleAdd(r.context(), &pb.AuthRoleAddRequest{Name: u.role}))
@@ -61,29 +64,36 @@ func newRoot(t *testing.T, d dice, leader *member) *root {
 	for range 2 * len(roles) {
 		r.changeGrant()
 	}
+	for _, holder := range []client{ann, bob, {name: "nobody"}} {
+		r.certificates = append(r.certificates, r.issue(holder))
+	}
 	return r
 }
 
-// authorization returns what a client sends as its login.
-func (r *root) authorization(c client, through api) string {
-	if token, ok := r.tokens[c]; ok && through == v3 {
-		return token
+// loginOf returns a user's latest login for an API. That is a password for v2, and a token for v3 if
+// the user has got a token since.
+func (r *root) loginOf(user client, through api) login {
+	for _, l := range slices.Backward(r.logins) {
+		if l.user == user && (through == v3 || l.token == "") {
+			return l
+		}
 	}
-	if c.login == "" {
-		return ""
-	}
-	return server.BasicAuth(c.login)
+	return login{}
+}
+
+func (r *root) issue(holder client) *certificate {
+	return &certificate{holder.name + "'s certificate", r.authority.issue(r, holder.name), holder}
 }
 
 func (r *root) context() context.Context {
-	return metadata.AppendToOutgoingContext(r.t.Context(), "token", r.authorization(superuser, v3))
+	return metadata.AppendToOutgoingContext(r.t.Context(), "token", r.loginOf(superuser, v3).authorization())
 }
 
 // try sends a v2 request to a member, and returns the body and whether the request succeeded.
 func (r *root) try(to *member, method, target, body string) (string, bool) {
 	r.t.Helper()
-	status, text, err := server.Fetch(&http.Client{Transport: to.http}, method, to.Endpoint+target, body,
-		"Authorization", r.authorization(superuser, v2))
+	status, text, err := server.Fetch(&http.Client{Transport: to.with(r.ofRoot).http}, method, to.Endpoint+target, body,
+		"Authorization", r.loginOf(superuser, v2).authorization())
 	if err != nil || status >= http.StatusInternalServerError { // the model would not know the outcome
 		r.t.Fatalf("root: %s %s: %d %s %v", method, target, status, text, err)
 	}

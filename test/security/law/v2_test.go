@@ -86,10 +86,9 @@ func (r routes) operationsOf(route string) map[string]*openapi3.Operation {
 	return map[string]*openapi3.Operation{"GET": paths.Value("/v2/keys").Get}
 }
 
-// undescribedHeaders change the form of a response, or claim another origin or method.
+// undescribedHeaders change the form of a response, or claim another method.
 var undescribedHeaders = [][2]string{
-	{"Accept", "text/plain"}, {"Accept", "text/event-stream"},
-	{"X-Forwarded-For", otherAddress}, {"X-HTTP-Method-Override", "DELETE"},
+	{"Accept", "text/plain"}, {"Accept", "text/event-stream"}, {"X-HTTP-Method-Override", "DELETE"},
 }
 
 // fill gives a call some headers and the body of an operation, and returns its query.

@@ -91,12 +91,15 @@ func (r rpcs) request(d draft) request {
 	return q
 }
 
-func gatewayCall(d draft, path string, messages []proto.Message) httpCall {
+func gatewayCall(d draft, path string, messages []proto.Message) call {
 	prefix := pick(d.dice, "/v3/", "/v3/", "/v3beta/", "/v3alpha/")
 	c := httpCall{method: "POST", path: strings.Replace(path, "/v3/", prefix, 1), header: http.Header{}}
 	format := protojson.MarshalOptions{UseProtoNames: d.oneIn(2), UseEnumNumbers: d.oneIn(2)}
 	for _, m := range messages {
 		c.body += format.Format(m)
+	}
+	if d.oneIn(2) {
+		return socketCall{c.path, c.body}
 	}
 	return c
 }
