@@ -6,32 +6,26 @@ import (
 	"strings"
 )
 
-// credentials are those of --username, or of the environment. Without a password there one is asked for.
+// credentials are those of --username, or of USERNAME in the environment. Without a password there one is asked for.
 func (s *Session) credentials() (name, password string, err error) {
-	given := cmp.Or(s.username, s.Variable("USERNAME"), s.userOfV3())
+	if s.userOfV3() != "" {
+		return s.credentialsOfV3()
+	}
+	given := cmp.Or(s.username, s.Variable("USERNAME"))
 	if given == "" {
 		return "", "", nil
 	}
 	name, password, complete := strings.Cut(given, ":")
 	file := s.passwordFile
 	passwordInFlag := s.username != "" && password != ""
-	passwordOfV3 := s.userOfV3() != "" && (complete || s.passwordOfV3(name) != "")
-	outranksFile := (passwordInFlag && !s.Etcdctl) || passwordOfV3
-	if file == "" && !outranksFile {
+	if file == "" && (!passwordInFlag || s.Etcdctl) {
 		file = s.Variable("PASSWORD_FILE")
 	}
-	switch {
-	case file != "":
-		text, err := os.ReadFile(file)
-		return name, strings.TrimRight(string(text), "\r\n"), err
-	case complete:
-		return name, password, nil
-	case s.passwordOfV3(name) != "":
-		return name, s.passwordOfV3(name), nil
-	case s.userOfV3() != "":
-		return name, "", nil // the cluster may need no password, and a prompt would take a script's input
+	if file != "" {
+		password, err = readPassword(file)
+	} else if !complete {
+		password, err = s.AskPassword("Password: ")
 	}
-	password, err = s.AskPassword("Password: ")
 	return name, password, err
 }
 
@@ -44,10 +38,22 @@ func (s *Session) userOfV3() string {
 	return s.Variable("USER")
 }
 
-// passwordOfV3 returns ETCDCTL_PASSWORD, unless it belongs to another user.
-func (s *Session) passwordOfV3(name string) string {
-	if !s.V3 || cmp.Or(s.Variable("USER"), name) != name {
-		return ""
+// credentialsOfV3 asks for no password, because the cluster may need none, and a prompt would take a
+// script's input.
+func (s *Session) credentialsOfV3() (name, password string, err error) {
+	name, password, _ = strings.Cut(s.userOfV3(), ":")
+	password = cmp.Or(password, s.Variable("PASSWORD"))
+	file := s.passwordFile
+	if file == "" && password == "" {
+		file = s.Variable("PASSWORD_FILE")
 	}
-	return s.Variable("PASSWORD")
+	if file != "" {
+		password, err = readPassword(file)
+	}
+	return name, password, err
+}
+
+func readPassword(file string) (string, error) {
+	text, err := os.ReadFile(file)
+	return strings.TrimRight(string(text), "\r\n"), err
 }
