@@ -149,7 +149,9 @@ func (s *Source) remarkList(f file, list *x509.RevocationList) {
 			zap.String("file", f.path), issuer, zap.Time("next_update", list.NextUpdate))
 	}
 	t := s.trust()
-	isIssuer := func(c *x509.Certificate) bool { return slices.Contains(namesOfCA(c.Subject), caName(list.Issuer.Names)) }
+	isIssuer := func(c *x509.Certificate) bool {
+		return slices.Contains(namesOfCA(c.Subject), caName(list.Issuer.Names))
+	}
 	if t.authorities != nil && !slices.ContainsFunc(t.authorities, isIssuer) {
 		s.log.Warn("the revocation list of the "+s.o.Port+" port was not issued by a CA in "+t.flag+": unless it is by an intermediate one, it revokes nothing",
 			zap.String("file", f.path), issuer)

@@ -142,10 +142,10 @@ func TestJoinerIgnoresAStrangerThatItAsksFirst(t *testing.T) {
 func TestTwoStrangersDoNotOutvoteAMember(t *testing.T) {
 	run(t, usual(3), func(c *cluster) {
 		for _, moved := range c.members[1:] {
-			old := *moved
+			old := &member{c: c, name: moved.name, ip: moved.ip}
 			inprocess.Must(t, moved.stop())
 			moved.ip = strings.Replace(moved.ip, "127.0.1.", "127.0.2.", 1)
-			defer c.occupy(&old, strangerNamed("{}")).end()
+			defer c.occupy(old, strangerNamed("{}")).end()
 			moved.start()
 			c.servesBothAPIs(c.members[:1])
 		}
