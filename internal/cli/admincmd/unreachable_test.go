@@ -51,16 +51,16 @@ func TestStatusOfAnotherHostsPeerCertificate(t *testing.T) {
 // A relay stands for a host name that points to the wrong member.
 func TestStatusOfAnotherMemberAtAnAddress(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 3, Direct: true})
+	c := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Steady: true}) // m1 leads, so the status is its view
 	all := c.Members()
 	all[2].Stop()
 	listener, err := net.Listen("tcp", all[2].PeerAddress())
 	must.Succeed(t, err)
-	relay := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: all[1].PeerAddress()})
+	relay := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: all[0].PeerAddress()})
 	wrong := &httptest.Server{Listener: listener, Config: &http.Server{Handler: relay}}
 	wrong.Start()
 	defer wrong.Close()
-	awaitStatus(t, all[0].Endpoint, "m0 has no connection to "+all[2].PeerURL+": another member responds there")
+	awaitStatus(t, all[1].Endpoint, "m1 has no connection to "+all[2].PeerURL+": another member responds there")
 }
 
 // The advertised URL swallows requests, as a firewall does that admits only the load balancer.
