@@ -53,16 +53,15 @@ func contentOf(t *testing.T, file string) string {
 	return string(text)
 }
 
-// goNames lists what is exported outside test/ and any internal/. It asks the compiler, so a name may
-// become an alias, and a method may move to an embedded type.
+// promised matches the Go names that the manual shows. The fields of config.Config follow the flags,
+// and Options.Network has an internal type, so the promise leaves those out.
+var promised = regexp.MustCompile(
+	`^pando/(client\.|config\.(Parse|Config) |server\.(Start|Process|Options)[ .])`)
+
+// goNames lists the promised names. It asks the compiler, so a method may move to an embedded type.
 func goNames(t *testing.T) (lines []string) {
-	args := []string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}
-	for _, s := range sources(t) {
-		folders := strings.Split(s.dir, "/")
-		if !slices.Contains(folders, "internal") && folders[0] != "test" && s.ast.Name.Name != "main" && !s.test {
-			args = append(args, module+"/"+s.dir)
-		}
-	}
+	args := []string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}",
+		module + "/client", module + "/config", module + "/server"}
 	list, err := exec.Command("go", args...).Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
@@ -78,7 +77,9 @@ func goNames(t *testing.T) (lines []string) {
 			lines = append(lines, declarations(path+"."+name, pkg.Scope().Lookup(name))...)
 		}
 	}
-	return lines
+	return slices.DeleteFunc(lines, func(line string) bool {
+		return !promised.MatchString(line) || strings.HasPrefix(line, "pando/server.Options.Network ")
+	})
 }
 
 // declarations describes a name, with the fields and methods of a type.
