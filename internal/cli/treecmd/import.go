@@ -21,6 +21,7 @@ import (
 type importFlags struct {
 	to                              string
 	dryRun, prune, ifAbsent, atomic bool
+	force                           bool
 	legacySnapshot                  string
 }
 
@@ -33,6 +34,7 @@ func Import(f *flags.Set) session.Action {
 	f.StringVar(&i.to, "to", "", "`Directory` to write to, in place of the one that was exported.")
 	f.BoolVar(&i.dryRun, "dry-run", false, "Print what would change (+ ~ -) and write nothing.")
 	f.BoolVar(&i.prune, "prune", false, "Remove what is in the directory and not in the file.")
+	f.BoolVar(&i.force, "force", false, forceHelp)
 	f.BoolVar(&i.ifAbsent, "if-absent", false, "Write only keys that do not exist.")
 	f.BoolVar(&i.atomic, "atomic", false, atomicHelp)
 	f.StringVar(&i.legacySnapshot, "snap", "", "`File`: a snapshot of etcd 0.4. No longer supported.")
@@ -124,8 +126,17 @@ func (i *importFlags) write(ctx context.Context, con *console.Console, space key
 		}
 	}
 	if i.dryRun {
-		_, err := printChanges(con, c.changes())
-		return err
+		if _, err := printChanges(con, c.changes()); err != nil {
+			return err
+		}
+	}
+	if i.prune && !i.force {
+		if err := checkRemovals(con, c, file.Dir); err != nil {
+			return err
+		}
+	}
+	if i.dryRun {
+		return nil
 	}
 	exist := client.Whatever
 	if i.ifAbsent {
@@ -142,9 +153,6 @@ func (i *importFlags) write(ctx context.Context, con *console.Console, space key
 	}
 	if err != nil {
 		return err
-	}
-	if !named.hasKeys {
-		warnOfEmptySource(con, "the file", file.Dir, summary['-'])
 	}
 	return con.ShowLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", con.FormatKey(file.Dir), summary))
 }
@@ -194,7 +202,6 @@ type names struct {
 	first, last string
 	top         map[string]bool // the names at the top; nil if the file is of a whole directory
 	hidden      bool
-	hasKeys     bool // the file has more than directories
 }
 
 func namesIn(file *v3file.File, prune bool) (names, error) {
@@ -207,7 +214,6 @@ func namesIn(file *v3file.File, prune bool) (names, error) {
 			return all, err
 		}
 		all.first, all.last = cmp.Or(all.first, n.Key), n.Key
-		all.hasKeys = all.hasKeys || !n.Dir
 		all.hidden = all.hidden || strings.Contains(n.Key, "/_")
 		if all.top != nil {
 			all.top[keyspace.Top(n.Key)] = true
