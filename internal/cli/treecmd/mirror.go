@@ -24,7 +24,7 @@ const (
 	reportEvery = 10 * time.Second
 	// lookEvery leaves time to refresh the copy of a key with the shortest TTL, one second.
 	lookEvery = 250 * time.Millisecond
-	// checkEvery is how often an idle mirror checks that neither cluster has lost its data.
+	// checkEvery is how often a mirror checks that neither cluster has lost its data.
 	checkEvery = 2 * time.Second
 	// waitingEvents is how many events wait while others are written. They are then written together.
 	waitingEvents = 64
@@ -135,7 +135,7 @@ func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) 
 			err = m.write(ctx, batch)
 			m.refill.lastEvent = time.Now()
 		case <-check.C:
-			err = findGap(ctx, &m.from, &m.to)
+			err = findGap(ctx, m.from.checkCluster, m.from.checkIndex, m.to.checkCluster, m.to.checkIndex)
 		case <-look.C:
 			if m.refill.isOver(len(events)) {
 				return errReshaped
@@ -160,7 +160,7 @@ func (m *mirroring) writesFor(events []*client.Response) []keyspace.Write {
 		case w.Remove && !m.prune:
 		case w.Remove && w.Dir && keyspace.Within(m.from.dir, event.Node.Key):
 			m.refill.begin() // v2 sends no events for the directory's contents
-		case keyspace.Within(event.Node.Key, m.from.dir):
+		case m.from.shows(event.Node.Key):
 			writes = append(writes, w)
 		}
 	}
@@ -214,7 +214,7 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 	index := events[len(events)-1].Node.ModifiedIndex
 	m.changes, m.from.index = m.changes+len(events), max(m.from.index, index)
 	m.tell(index)
-	err = findGap(ctx, &m.to)
+	err = findGap(ctx, m.to.checkIndex)
 	m.written = m.to.index
 	return err
 }

@@ -20,6 +20,10 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	destination, err := m.to.ClusterID(ctx)
+	if err != nil {
+		return nil, err
+	}
 	l, err := m.readSource(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -40,7 +44,8 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 	if l.Count == 0 {
 		warnOfEmptySource(m.s.Console, "the source", m.to.dir, summary['-'])
 	}
-	m.from.cluster, m.from.index, m.to.index = cluster, l.Index, 0
+	m.from.cluster, m.from.index = cluster, l.Index
+	m.to.cluster, m.to.index = destination, 0
 	m.from.isKey, m.to.isKey = !l.Node.Dir, !l.Node.Dir
 	if err := m.to.checkIndex(ctx); err != nil {
 		return nil, err

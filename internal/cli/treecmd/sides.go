@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"pando/client"
 	"pando/internal/cli/console"
@@ -29,6 +30,15 @@ func (s *side) wasReplaced(cluster string, index uint64) bool {
 	return cluster != s.cluster || index < s.index
 }
 
+// shows reports whether a key is in the side's directory, and not hidden there. A v2 watch gets the
+// events of hidden keys only by chance, when it has to search the history.
+func (s *side) shows(key string) bool {
+	if !keyspace.Within(key, s.dir) {
+		return false
+	}
+	return s.Flat() || !strings.Contains(strings.TrimPrefix(key, strings.TrimSuffix(s.dir, "/")), "/_")
+}
+
 // checkIndex notes the cluster's index. It returns keyspace.ErrGap if the index has gone back.
 func (s *side) checkIndex(ctx context.Context) error {
 	key := s.dir
@@ -48,16 +58,33 @@ func (s *side) checkIndex(ctx context.Context) error {
 		return nil
 	}
 	if index < s.index {
-		return fmt.Errorf("%w: the %s was restored or replaced", keyspace.ErrGap, s.name)
+		return s.errReplaced()
 	}
 	s.index = index
 	return nil
 }
 
-// findGap is checkIndex for a mirror that has nothing to write, and so can ignore an outage.
-func findGap(ctx context.Context, sides ...*side) error {
-	for _, s := range sides {
-		if err := s.checkIndex(ctx); errors.Is(err, keyspace.ErrGap) {
+// checkCluster returns keyspace.ErrGap if the cluster has a new ID, as it has after a restore. Its
+// index may then be higher than before.
+func (s *side) checkCluster(ctx context.Context) error {
+	cluster, err := s.ClusterID(ctx)
+	if err != nil || cluster == "" { // a gateway's own response has no ID
+		return err
+	}
+	if cluster != s.cluster {
+		return s.errReplaced()
+	}
+	return nil
+}
+
+func (s *side) errReplaced() error {
+	return fmt.Errorf("%w: the %s was restored or replaced", keyspace.ErrGap, s.name)
+}
+
+// findGap runs checks for a mirror that has nothing to write, and so can ignore an outage.
+func findGap(ctx context.Context, checks ...func(context.Context) error) error {
+	for _, check := range checks {
+		if err := check(ctx); errors.Is(err, keyspace.ErrGap) {
 			return err
 		}
 	}
