@@ -16,6 +16,7 @@ type TLS struct {
 	ClientCertFile, ClientKeyFile string // of the peer port: for the connections made to other members, if not the same
 	TrustedCAFile, CAFile         string
 	ClientCertAuth                bool // --client-cert-auth, or --ca-file, which implies it
+	Waived                        bool // --client-cert-auth=false is given
 
 	// Of those whom the authorities vouch for, only these are let in:
 	CRLFile          string   // who is not on this list
@@ -39,8 +40,10 @@ func (f *flags) tlsFlags(s *flag.FlagSet) {
 	for _, side := range []struct{ prefix, long, who string }{{"", "client-", "clients"}, {"peer-", "peer-", "members"}} {
 		s.String(side.prefix+"cert-file", "", "PEM `file` with the certificate that this server presents to "+side.who+".")
 		s.String(side.prefix+"key-file", "", "PEM `file` with the private key for --"+side.prefix+"cert-file.")
-		s.String(side.prefix+"trusted-ca-file", "", "PEM `file` with the CAs that verify the certificates of "+side.who+".")
-		s.Bool(side.prefix+"client-cert-auth", false, "Require a certificate from "+side.who+".")
+		s.String(side.prefix+"trusted-ca-file", "",
+			"PEM `file` with the CAs that verify the certificates of "+side.who+". A new cluster then requires such a certificate.")
+		s.Bool(side.prefix+"client-cert-auth", false,
+			"Require a certificate from "+side.who+". If set to false, a new cluster requires none in spite of a CA file.")
 		s.String(side.prefix+"ca-file", "",
 			"PEM `file` with CAs. Deprecated: use --"+side.prefix+"trusted-ca-file together with --"+side.prefix+"client-cert-auth.")
 		s.Bool(side.prefix+"auto-tls", false,
@@ -115,6 +118,7 @@ func (f *flags) portTLS(prefix, port string, listen []Listen, advertised []strin
 		t.AnyAddress = skip || skipBefore36
 	}
 	t.ClientCertAuth = f.value(prefix+"client-cert-auth") == "true" || t.CAFile != ""
+	t.Waived = f.given(prefix+"client-cert-auth") && !t.ClientCertAuth
 	secure := slices.ContainsFunc(listen, Listen.Secure)
 	if (secure || port == "peer") && (t.CertFile == "") != (t.KeyFile == "") {
 		return TLS{}, refuse("KeyFile and CertFile must both be present[key: %s, cert: %s]", t.KeyFile, t.CertFile)

@@ -299,6 +299,7 @@ func (p *parts) buildGuard() {
 		Member: m, Log: m, Cluster: m.Compat, V2: p.auth, V3: m.Database().Users(), StartTTL: p.clock.Await,
 		V2On: cfg.APIs.V2On, V2Off: cfg.APIs.V2Off, IgnoreCertificates: !cfg.ClientTLS.ClientCertAuth,
 		ClientCAAlone: cfg.ClientTLS.CAAlone(), PeerCAAlone: cfg.PeerTLS.CAAlone(), PeerAddresses: cfg.PeerTLS.ComparesAddresses(),
+		ClientWaived: cfg.ClientTLS.Waived, PeerWaived: cfg.PeerTLS.Waived,
 	}
 	if cfg.SelfManaged() {
 		o.Vouches = new(enroll.Generations).Vouches

@@ -16,8 +16,9 @@ const supportedKeys = "the key of its certificate has to be RSA, Ed25519 or ECDS
 // first that fits counts.
 var said = []struct{ part, peer, client string }{
 	{"didn't provide a certificate",
-		"it needs --peer-cert-file and --peer-key-file: this member has --peer-client-cert-auth",
-		"it has to present a certificate, because this server has --client-cert-auth (curl: --cert and --key, etcdctl: --cert-file and --key-file)"},
+		"it needs --peer-cert-file and --peer-key-file: --peer-trusted-ca-file or --peer-client-cert-auth makes this member demand a certificate",
+		"it has to present a certificate, because of this server's --trusted-ca-file or --client-cert-auth " +
+			"(curl: --cert and --key, etcdctl: --cert-file and --key-file)"},
 	{"bad record MAC", // with TLS 1.3, OpenSSL sends this alert unencrypted
 		"it probably does not accept this server's certificate: it needs the CA's certificate (curl: --cacert), " +
 			"and has to connect to a host that the certificate names", ""},

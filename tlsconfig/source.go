@@ -250,7 +250,7 @@ func (s *Source) remark(pair *tls.Certificate) {
 		return
 	}
 	if s.o.ClientCertFile == "" && !isFor(leaf, x509.ExtKeyUsageClientAuth) {
-		warn("is not for clients: its extended key usage lacks clientAuth, and members with --peer-client-cert-auth refuse it")
+		warn("is not for clients: its extended key usage lacks clientAuth, and members that demand a certificate refuse it")
 	}
 	if s.pool != nil {
 		s.remarkChain(pair, warn)

@@ -1,5 +1,6 @@
 // Package takeover keeps in force what etcd 3 enforced, from the first handshake of a member that has
-// taken its place until the log has a record of it (see access.Restriction).
+// taken its place until the log has a record of it (see access.Restriction). It does the same for
+// the restrictions with which a new cluster begins.
 package takeover
 
 import (
@@ -38,7 +39,8 @@ type Restrictions struct {
 	TakenOver bool // a directory of etcd 3 has been put aside here
 	Log       *zap.Logger
 
-	pending bool // some may not be in the log yet
+	pending  bool                 // some that come from etcd may not be in the log yet
+	defaults []access.Restriction // those of a new cluster that are not in the log yet
 }
 
 // Inherit puts the restrictions into force. It is called when the member is ready, before keys
@@ -47,6 +49,9 @@ func (t *Restrictions) Inherit(fresh bool) {
 	// What etcd enforces shows once a new member has caught up.
 	joinsEtcd := (fresh || t.Member.Record().Name == "") && t.Cluster.Heard()
 	t.pending = (!fresh || joinsEtcd) && len(t.Guard.Inherit(t.Member.MemberID())) > 0 || joinsEtcd
+	if !t.pending && !t.Cluster.Heard() {
+		t.defaults = t.Guard.ApplyDefaults()
+	}
 	t.Member.MarkGuarded()
 	t.report(t.Member.View())
 }
@@ -78,16 +83,23 @@ func (t *Restrictions) report(v *store.View) {
 // ReportCAAlone says what a CA without the flag that demands certificates means here.
 func ReportCAAlone(log *zap.Logger, prefix string, demanded bool) {
 	if demanded {
-		log.Info("--" + prefix + "trusted-ca-file requires a certificate from everybody who connects, as it did under etcd 3")
+		log.Info("--" + prefix + "trusted-ca-file requires a certificate from everybody who connects, as in etcd 3")
 		return
 	}
 	log.Warn("--" + prefix + "trusted-ca-file alone lets everybody connect without a certificate, unlike in etcd 3: " +
 		"add --" + prefix + "client-cert-auth to require one")
 }
 
-// Persist writes the restrictions into the log, which makes them durable. It decides again when the
-// member has caught up. It returns false if that has failed for good.
+// Persist writes the restrictions into the log, which makes them durable. It decides again about
+// etcd's restrictions when the member has caught up. It returns false if that has failed for good.
 func (t *Restrictions) Persist(ctx context.Context) bool {
+	// The defaults are not decided again, because a client may have written the first key by now.
+	for _, r := range t.defaults {
+		if !t.Member.Insist(r.DefaultCommand()) {
+			return false
+		}
+	}
+	t.defaults = nil
 	if !t.pending {
 		return true
 	}

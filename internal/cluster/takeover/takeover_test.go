@@ -19,8 +19,9 @@ func TestRestrictionsHaveNoGap(t *testing.T) {
 		version string // of the etcd that ran the member; "" for an empty directory
 		heard   string // the version of a running etcd
 		want    bool
+		isNew   bool // its peers need certificates only after Inherit
 	}{
-		"new cluster":      {},
+		"new cluster":      {want: true, isNew: true},
 		"after etcd 2.3":   {version: "2.3.0"},
 		"after etcd 3.4":   {version: "3.4.0", want: true},
 		"joining etcd 3.5": {heard: "3.5.13", want: true},
@@ -40,20 +41,20 @@ func TestRestrictionsHaveNoGap(t *testing.T) {
 			ended, cancel := context.WithCancel(t.Context())
 			cancel()
 			r := restrictionsOf(m)
-			expect := func(when string, ofClients bool) {
+			expect := func(when string, ofClients, ofPeers bool) {
 				clients, peers := r.Restricts(ended, access.ClientCertificates), r.Restricts(ended, access.PeerCertificates)
-				if clients != ofClients || peers != c.want {
+				if clients != ofClients || peers != ofPeers {
 					t.Errorf("%s: clients need certificates: %t, peers: %t", when, clients, peers)
 				}
 			}
-			expect("before Inherit", true)
+			expect("before Inherit", true, c.want && !c.isNew)
 			r.Inherit(c.version == "")
-			expect("after Inherit", c.want)
+			expect("after Inherit", c.want, c.want)
 			if !r.Persist(t.Context()) {
 				t.Fatal("Persist has failed")
 			}
 			r = restrictionsOf(m)
-			expect("from the log alone", c.want)
+			expect("from the log alone", c.want, c.want)
 		})
 	}
 }

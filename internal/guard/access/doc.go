@@ -18,6 +18,7 @@
 //	forwarded.go says in the log why a proxy's certificate has not counted
 //	hosts.go     --host-whitelist
 //	takeover.go  restrictions that a cluster inherits from etcd 3
+//	defaults.go  restrictions with which a new cluster begins
 //
 // It promises
 //   - that a route or RPC without a class or a cost is refused;

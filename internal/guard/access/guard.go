@@ -62,6 +62,8 @@ type Options struct {
 	Vouches func(v *store.View, name, generation string) bool
 	// ClientCAAlone and PeerCAAlone say that a port has a CA, and no flag that demands certificates.
 	ClientCAAlone, PeerCAAlone bool
+	// ClientWaived and PeerWaived say that a port's flag that demands certificates is set to false.
+	ClientWaived, PeerWaived bool
 	// PeerAddresses says that etcd 3, with this member's flags, compares a peer's certificate with
 	// its address.
 	PeerAddresses bool
@@ -73,7 +75,7 @@ type Guard struct {
 
 	o        Options
 	caughtUp atomic.Bool
-	// inherited are the restrictions of a takeover that are not in the log yet.
+	// inherited are the restrictions of a takeover or a new cluster that are not in the log yet.
 	inherited atomic.Pointer[[]Restriction]
 	recorded  atomic.Pointer[recorded]
 

@@ -9,8 +9,9 @@ import (
 )
 
 // Restriction is something that etcd 3.4 and later enforce without being told, and that a cluster
-// keeps when it is taken over. It is the path of a record among the cluster's own in the v2 tree,
-// so it reaches members that join later and is part of backups. etcd and Pando 1.0 ignore it.
+// keeps when it is taken over. A new cluster begins with some restrictions too. A Restriction is the
+// path of a record among the cluster's own in the v2 tree, so it reaches members that join later and
+// is part of backups. etcd and Pando 1.0 ignore it.
 type Restriction string
 
 const (
@@ -47,8 +48,8 @@ func (g *Guard) recordedIn(v *store.View) *recorded {
 		return last
 	}
 	all := slices.DeleteFunc([]Restriction{NoV2, ClientCertificates, PeerCertificates, PeerAddresses}, func(r Restriction) bool {
-		_, missing := v.Lookup(string(r))
-		return missing != nil
+		record, missing := v.Lookup(string(r))
+		return missing != nil || (record.Value() == byDefault && g.waives(r))
 	})
 	now := &recorded{dir, all, v.RecordedShares(), v.RemovedCopies()}
 	g.recorded.Store(now)
@@ -74,15 +75,9 @@ func (g *Guard) Inherit(member uint64) []Restriction {
 	if !LastRunByEtcd34(v, member) && !g.o.Cluster.Migrating() && !joinsEtcd {
 		return nil
 	}
-	var all []Restriction
+	all := g.ofCAs()
 	if g.passwordsV3() && !HasV2Keys(v) {
 		all = append(all, NoV2)
-	}
-	if g.o.ClientCAAlone {
-		all = append(all, ClientCertificates)
-	}
-	if g.o.PeerCAAlone {
-		all = append(all, PeerCertificates)
 	}
 	if g.o.PeerAddresses {
 		all = append(all, PeerAddresses)

@@ -44,14 +44,6 @@ func portFlags(t *testing.T, ca *certs.Authority, prefix string) []string {
 
 func (g *rig) with(c *tls.Config) *rig { return &rig{g.Server, g.t, g.ctx, c} }
 
-func TestCAAloneOnANewDirectory(t *testing.T) {
-	t.Parallel()
-	ca := certs.NewAuthority(t, "ca")
-	g := start(t, server.Options{TLS: ca.Client()}, portFlags(t, ca, "")...)
-	g.want(201, stranger, "PUT /v2/keys/a value=1")
-	g.AwaitLog(t, "add --client-cert-auth")
-}
-
 func TestCertificatesAsLogins(t *testing.T) {
 	t.Parallel()
 	ca := certs.NewAuthority(t, "ca")

@@ -26,7 +26,8 @@ func TestClientPort(t *testing.T) {
 		warning                                string
 	}{
 		{"pair", pair, false, "200", "200", "200", "200", "https only", ""},
-		{"authorities alone", []string{"--trusted-ca-file", a.ca.File}, false, "200", "200", "200", "200", "https only", ""},
+		{"authorities alone", []string{"--trusted-ca-file", a.ca.File}, false, "alert", "200", "alert", "alert", "https only", ""},
+		{"waived", []string{"--client-cert-auth=false", "--trusted-ca-file", a.ca.File}, false, "200", "200", "200", "200", "https only", ""},
 		{"demanded", []string{"--client-cert-auth", "--trusted-ca-file", a.ca.File}, false, "alert", "200", "alert", "alert", "https only", ""},
 		{"old flag", []string{"--ca-file", a.ca.File}, false, "alert", "200", "alert", "alert", "https only", ""},
 		{"demanded, the system's CAs", []string{"--client-cert-auth"}, false, "alert", "alert", "alert", "alert", "https only", ""},

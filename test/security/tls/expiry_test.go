@@ -71,6 +71,7 @@ func TestStatusReportsPortsThatDemandNoCertificate(t *testing.T) {
 	t.Parallel()
 	a := newAuthorities(t)
 	args := a.server.Flags(a.server.PeerFlags("--trusted-ca-file", a.ca.File, "--peer-trusted-ca-file", a.ca.File)...)
+	args = append(args, "--client-cert-auth=false", "--peer-client-cert-auth=false")
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: a.ca.Client(), PeerTLS: true, Args: args})
 	awaitStatus(t, s, a, "Add --client-cert-auth", "Add --peer-client-cert-auth", "!No problems")
 }

@@ -46,9 +46,11 @@ func TestPeerPort(t *testing.T) {
 	a := newAuthorities(t)
 	nobody, stranger := trusting(a.ca), trusting(a.ca, a.stranger)
 
-	t.Run("authorities", func(t *testing.T) {
+	t.Run("waived", func(t *testing.T) {
 		t.Parallel()
-		_, all := start(t, func(int) []string { return a.server.PeerFlags("--peer-trusted-ca-file", a.ca.File) })
+		_, all := start(t, func(int) []string {
+			return a.server.PeerFlags("--peer-trusted-ca-file", a.ca.File, "--peer-client-cert-auth=false")
+		})
 		if got := outcome(t, all[0].PeerURL+"/members", nobody); got != "200" {
 			t.Errorf("/members without a certificate: %s", got)
 		}

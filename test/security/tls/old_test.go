@@ -126,7 +126,7 @@ func TestRefusedClients(t *testing.T) {
 	old := trusting(a.ca, a.good)
 	old.MinVersion, old.MaxVersion = tls.VersionTLS10, tls.VersionTLS11
 	for hint, config := range map[string]*tls.Config{
-		"it has to present a certificate, because this server has --client-cert-auth":                trusting(a.ca),
+		"it has to present a certificate, because of this server's --trusted-ca-file or":             trusting(a.ca),
 		`its certificate is signed by \"CN=other\", which is not in this member's --trusted-ca-file`: trusting(a.ca, a.stranger),
 		"the extended key usage of its certificate has to have clientAuth":                           trusting(a.ca, a.serverish),
 		"the two have no TLS version in common":                                                      old,

@@ -45,7 +45,7 @@ func TestPasswordsCanProtectAPortThatDemandsNoCertificate(t *testing.T) {
 		"--enable-v2":       {v3, "-u root:pw user add root:pw; -u root:pw auth enable", noGuest},
 	} {
 		a := newAuthorities(t)
-		args := append(a.server.Flags("--trusted-ca-file", a.ca.File, "--bcrypt-cost=4"), strings.Fields(flags)...)
+		args := append(a.server.Flags("--trusted-ca-file", a.ca.File, "--client-cert-auth=false", "--bcrypt-cost=4"), strings.Fields(flags)...)
 		s := server.Start(t, server.Options{Client: server.FreeAddr(t), TLS: a.ca.Client(), Args: args})
 		for _, step := range steps {
 			timing.Hold(time.Second) // the server reuses an overview for so long
