@@ -1,7 +1,7 @@
 # The image holds one static binary, an empty data directory and the authorities that https goes by.
 #
 #   docker build -t pando .
-#   docker run -p 2379:2379 -v pando-data:/data pando
+#   docker run -p 127.0.0.1:2379:2379 -v pando-data:/data pando
 #   docker exec CONTAINER pando set /greeting hello
 #
 # Flags, PANDO_ and ETCD_ variables and a configuration file all outrank the defaults below.

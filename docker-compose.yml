@@ -1,4 +1,4 @@
-# A cluster of three containers, without TLS or passwords:
+# A cluster of three containers, without TLS or passwords, and therefore published only on this machine:
 #
 #   docker compose up --build
 #   docker compose exec node1 pando set /greeting hello
@@ -33,7 +33,7 @@ services:
       PANDO_NAME: node1
       PANDO_ADVERTISE_CLIENT_URLS: http://node1:2379
       PANDO_INITIAL_ADVERTISE_PEER_URLS: http://node1:2380
-    ports: ["2379:2379"]
+    ports: ["127.0.0.1:2379:2379"]
     volumes: ["node1:/data"]
   node2:
     <<: *member
@@ -42,7 +42,7 @@ services:
       PANDO_NAME: node2
       PANDO_ADVERTISE_CLIENT_URLS: http://node2:2379
       PANDO_INITIAL_ADVERTISE_PEER_URLS: http://node2:2380
-    ports: ["22379:2379"]
+    ports: ["127.0.0.1:22379:2379"]
     volumes: ["node2:/data"]
   node3:
     <<: *member
@@ -51,7 +51,7 @@ services:
       PANDO_NAME: node3
       PANDO_ADVERTISE_CLIENT_URLS: http://node3:2379
       PANDO_INITIAL_ADVERTISE_PEER_URLS: http://node3:2380
-    ports: ["32379:2379"]
+    ports: ["127.0.0.1:32379:2379"]
     volumes: ["node3:/data"]
 
   first:
