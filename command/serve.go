@@ -28,7 +28,11 @@ import (
 // serve runs a member or a proxy until a signal comes or it fails. It ends as etcd does: by the signal that stopped it.
 func serve(p *program, args []string) int {
 	process.IgnoreSignals()
-	cfg, err := config.Parse(args)
+	parse := config.Parse
+	if p.calledEtcd() {
+		parse = config.ParseAsEtcd
+	}
+	cfg, err := parse(args)
 	if err == nil {
 		_, err = offsite.OfMember(cfg) // before the log repeats the settings
 	}

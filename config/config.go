@@ -166,8 +166,16 @@ func refuse(format string, args ...any) *ExitError {
 // Parse reads args (without the program's name) and the process environment. Every error is an *ExitError.
 func Parse(args []string) (*Config, error) { return parse(args, os.Environ()) }
 
-func parse(args, environ []string) (*Config, error) {
+// ParseAsEtcd is Parse for a program that was started under the name etcd.
+func ParseAsEtcd(args []string) (*Config, error) {
 	f := newFlags()
+	f.asEtcd = true
+	return f.load(args, os.Environ())
+}
+
+func parse(args, environ []string) (*Config, error) { return newFlags().load(args, environ) }
+
+func (f *flags) load(args, environ []string) (*Config, error) {
 	err := f.parse(args, environ)
 	f.noteRemarks()
 	if err == nil {

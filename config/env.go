@@ -29,6 +29,9 @@ func (f *flags) parseEnvironment(environ []string) error {
 		if strings.HasPrefix(name, ownPrefix) || strings.HasPrefix(name, etcdPrefix) {
 			values[name] = value
 		}
+		if name == "KUBERNETES_SERVICE_HOST" {
+			f.inPod = value != ""
+		}
 	}
 	f.leaveServices(values)
 	f.takePackaged(values)

@@ -36,6 +36,8 @@ type flags struct {
 
 	packaged map[string]string   // flag → the default that the image or the unit brings
 	inImage  bool                // the packaged defaults are those of the container image
+	asEtcd   bool                // the program was started under the name etcd
+	inPod    bool                // Kubernetes has started the container
 	shadowed map[string]override // by flag
 
 	cfg Config // has the values that need no conversion

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"pando/internal/datadir"
@@ -53,6 +54,14 @@ func (f *flags) formerDirs() []formerDir {
 
 func (f *flags) usesImageDataDir() bool {
 	return f.inImage && f.from["data-dir"] == packagedPrefix+variable("data-dir")
+}
+
+// isSidecar reports whether a pod that was written for etcd's image relies on etcd's default, which
+// keeps other pods out. A pod that does not call the program etcd may rely on this image's default.
+func (f *flags) isSidecar() bool {
+	clientURLs := []string{"listen-client-urls", "listen-client-http-urls", "advertise-client-urls"}
+	etcdsPod := f.inImage && f.inPod && f.asEtcd
+	return etcdsPod && !slices.ContainsFunc(clientURLs, f.given)
 }
 
 // openedByImage refuses the image's default for the client port, because etcd's default is localhost.

@@ -60,6 +60,10 @@ func (f *flags) packagedURLs() error {
 	if f.cfg.SelfManaged() || f.given("addr") || f.given("bind-addr") {
 		return nil
 	}
+	if f.isSidecar() {
+		f.info("listening for clients only on localhost, as etcd does: --listen-client-urls opens the port to other pods")
+		return nil
+	}
 	if err := f.fitPackaged("listen-client-urls", &f.listenClient, f.listenScheme); err != nil {
 		return err
 	}
