@@ -104,6 +104,7 @@ type Config struct {
 	clientPatterns, peerPatterns []string // see AdvertisePatterns
 	givenPeer                    []string // see PeerURLsAreGiven
 	defaultDataDir               bool
+	openFounding                 error       // see CheckFounding
 	formerDirs                   []formerDir // see CheckNewMember
 	certHosts                    hostList
 	scrubEvery                   goTime
@@ -253,6 +254,7 @@ func (f *flags) chooseDefaults() error {
 // finish decides where the member's files go, and collects the notes.
 func (f *flags) finish(c *Config) error {
 	c.unusedDiscovery, c.openedPort, c.formerDirs = f.unusedDiscovery(), f.openedPort(c.APIs), f.formerDirs()
+	c.openFounding = f.openFounding()
 	f.noteUnusedVolume()
 	f.noteIgnored()
 	f.directories(c)

@@ -35,6 +35,7 @@ func (f *flags) parseEnvironment(environ []string) error {
 	}
 	f.leaveServices(values)
 	f.takePackaged(values)
+	f.takeRootPassword(values)
 	var failed error
 	f.all.VisitAll(func(fl *flag.Flag) {
 		if fl.Name == "version" {
@@ -112,9 +113,6 @@ func (f *flags) noteUnknown(names []string) {
 		}
 		word := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, prefix), "_", "-"))
 		switch {
-		case word == "root-password" || word == "root-password-file": // of Bitnami's image
-			f.warn("%s sets no password, and does not turn authentication on. Unless this cluster has passwords already, "+
-				"run `pando user add --v3 root` and `pando auth enable --v3`. See docs/security.md", name)
 		case isForeign(word):
 			f.warn(noMeaning, name)
 		case word == "version" || word == "unsupported-arch":

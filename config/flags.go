@@ -40,6 +40,8 @@ type flags struct {
 	inPod    bool                // Kubernetes has started the container
 	shadowed map[string]override // by flag
 
+	rootPassword string // the variable of Bitnami's image that asks for passwords, if it is set
+
 	cfg Config // has the values that need no conversion
 
 	name, dataDir, walDir          string

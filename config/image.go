@@ -87,6 +87,35 @@ func (f *flags) noteUnusedVolume() {
 	}
 }
 
+// passwordAdvice says how to do what Bitnami's scripts do with a root password.
+const passwordAdvice = "run `pando user add --v3 root` and `pando auth enable --v3`. See docs/security.md"
+
+// takeRootPassword moves the variables of Bitnami's root password out of values.
+func (f *flags) takeRootPassword(values map[string]string) {
+	for _, name := range []string{"ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE"} {
+		if values[name] != "" {
+			f.rootPassword = name
+			f.warn("%s sets no password, and does not turn authentication on. Unless this cluster has passwords already, %s",
+				name, passwordAdvice)
+		}
+		delete(values, name)
+	}
+}
+
+// openFounding returns the refusal of CheckFounding. Outside Pando's image, Bitnami's own scripts may
+// have started the server, and they set the password themselves.
+func (f *flags) openFounding() error {
+	if !f.inImage || f.rootPassword == "" {
+		return nil
+	}
+	return refuse("%s asks for a password, but this image would start a new cluster without any. "+
+		"Remove the variable, start the cluster, and %s", f.rootPassword, passwordAdvice)
+}
+
+// CheckFounding returns an *ExitError if a new cluster would lack the passwords that the settings ask
+// for. Call it before a member with etcd's flags begins an empty cluster.
+func (c *Config) CheckFounding() error { return c.openFounding }
+
 // CheckNewMember returns an *ExitError if a member in the container image would begin empty beside
 // etcd's data. Parse does not check this, because the image's health check may call Parse without
 // the server's flags.
