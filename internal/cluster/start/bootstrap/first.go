@@ -91,7 +91,20 @@ func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap
 			"but the others know it. Remove it from the cluster, add it again, and start it with "+
 			"--initial-cluster-state existing. %s", ran, repairAdvice(s.noRepair, "--repair does all that"))
 	}
+	if err := cfg.CheckFounding(); err != nil && !slices.ContainsFunc(replies, hasBegun) {
+		return boot, err
+	}
 	return s.unlessBackedUp(ctx, n, cfg, boot)
+}
+
+// hasBegun reports whether a peer's cluster has served already, so that this member is merely late.
+func hasBegun(r peer.Reply) bool {
+	for _, m := range r.Members {
+		if len(m.ClientURLs) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // earlierLife looks in the peers' lists for a member that is about to bootstrap a cluster. ran is the
@@ -125,6 +138,9 @@ func (s *Start) initialCluster(ctx context.Context) (*config.Config, error) {
 	}
 	if err := cfg.CheckBootstrap(ctx); err != nil || cfg.Discovery.URL == "" {
 		return cfg, err
+	}
+	if err := cfg.CheckFounding(); err != nil { // a later refusal would use up the member's registration
+		return nil, err
 	}
 	members, err := Discovery(cfg, s.log).Join(ctx, config.MemberID(cfg.AdvertisePeer, cfg.Token), cfg.Name, cfg.AdvertisePeer)
 	if err != nil {
