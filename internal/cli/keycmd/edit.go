@@ -43,6 +43,9 @@ func Edit(f *flags.Set) session.Action {
 				return err
 			case !before.Node.Dir:
 				e.before, e.read = before, time.Now()
+				if err := space.AskOtherAPI(ctx, before.Node, keyspace.RefuseSharedExpiry); err != nil {
+					return err
+				}
 			case !space.Flat():
 				return exit.Usage(key + ": is a directory")
 			}

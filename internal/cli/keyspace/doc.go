@@ -17,7 +17,9 @@
 //	streams.go     sorted streams of nodes: merged, moved, without directories
 //	atomic.go      several writes in one transaction, on both sides
 //	swap.go        a key and a directory that change places
+//	shared.go      shared keys that expire through the other API
 //	v2.go          the v2 side; v2replica.go has its end of a mirror
+//	v2write.go     its writes, several at a time
 //	v2spill.go     its listings in bounded memory
 //	v3.go          single keys of the v3 side; v3delete.go removes them, and directories
 //	v3read.go      its directories; v3pages.go reads ranges

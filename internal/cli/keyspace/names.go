@@ -24,7 +24,13 @@ func Prefix(dir string) string {
 func withSlash(dir string) string { return strings.TrimSuffix(dir, "/") + "/" }
 
 // Within reports whether a key is a directory, or lies in it.
-func Within(key, dir string) bool { return key == dir || strings.HasPrefix(key, Prefix(dir)) }
+func Within(key, dir string) bool {
+	if dir == Root || key == dir {
+		return true
+	}
+	dir = strings.TrimSuffix(dir, "/")
+	return len(key) > len(dir) && key[len(dir)] == '/' && key[:len(dir)] == dir
+}
 
 // MarkAbove marks the directories that a key of the v2 API is in.
 func MarkAbove(dirs map[string]bool, key string) {

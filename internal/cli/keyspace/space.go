@@ -23,6 +23,8 @@ type Space interface {
 
 	// Read lists a directory. ctx also governs the streams of the listing.
 	Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error)
+	// AskOtherAPI does for one key, which Get or Follow has returned, what ReadOptions.Shared does.
+	AskOtherAPI(ctx context.Context, n *client.Node, choice SharedExpiry) error
 	// Write carries out writes, and stops at the first failure.
 	Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error
 	// Atomically carries out writes of Replacing in one transaction: all, or none. Of the options only
@@ -51,6 +53,7 @@ type ReadOptions struct {
 	Spill bool
 	// First and Last, if Last is set, allow a listing to leave out the keys that are not between them.
 	First, Last string
+	Shared      SharedExpiry
 }
 
 // Listing is a directory at one index. A v3 listing reads its pages as its streams are consumed.
@@ -63,6 +66,8 @@ type Listing struct {
 	Below iter.Seq2[Entry, error]
 	// Sorted has everything that is stored at and below the name, in the byte order of the keys.
 	Sorted Nodes
+	// NoHidden says that hidden names were asked for, and that the user may not list them.
+	NoHidden bool
 
 	denied []span // the v3 keys that are left out, because the user may not read them
 }
@@ -109,10 +114,12 @@ func Replacing(was, becomes *client.Node) Write {
 
 // WriteOptions say how writes are carried out.
 type WriteOptions struct {
-	// Foreign says that the nodes come from a file or another cluster. Their TTLs get new leases,
-	// and v2 keys are written several at a time. Otherwise a node keeps its lease.
+	// Foreign says that the nodes come from a file or another cluster. Their TTLs get new leases.
+	// Otherwise a node keeps its lease.
 	Foreign bool
-	// Done, if any, gets the outcome of each write, from any goroutine. It returns nil after a
+	// OneByOne has v2 finish each write before it reads the next one from the stream.
+	OneByOne bool
+	// Done, if any, gets the outcome of each write, in the caller's goroutine. It returns nil after a
 	// success. If it does so after a failure, the other writes go on.
 	Done func(Write, error) error
 }

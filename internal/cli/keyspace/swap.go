@@ -91,14 +91,15 @@ func (s *Swap) atOnce(ctx context.Context, space Space) error {
 // stepByStep does without a transaction. After a failure it puts back what it has removed.
 func (s *Swap) stepByStep(ctx context.Context, space Space) error {
 	var removed []Write
-	err := space.Write(ctx, s.leavesFirst(ctx, space), WriteOptions{Done: func(w Write, err error) error {
+	note := func(w Write, err error) error {
 		if err == nil {
 			n := *w.Node
 			n.TTL = TTLOfCopy(&n)
 			removed = append(removed, Replacing(nil, &n))
 		}
 		return err
-	}})
+	}
+	err := space.Write(ctx, s.leavesFirst(ctx, space), WriteOptions{OneByOne: true, Done: note})
 	if err == nil {
 		err = space.Write(ctx, Each(s.Creations), WriteOptions{Foreign: true})
 	}

@@ -1,16 +1,14 @@
 package keyspace
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"net"
 	"os"
 	"path"
-	"sync"
+	"strings"
 	"time"
 
 	"pando/client"
@@ -43,25 +41,63 @@ func (v *V2) Get(ctx context.Context, key string, o client.GetOptions) (*client.
 // Read implements Space. Hidden names are for the role root alone: others get what they may read,
 // and a warning.
 func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error) {
-	answer := &spilledAnswer{past: v.At != client.At{}}
+	if o.Shared != IgnoreSharedExpiry {
+		shared, err := v.isShared(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		if shared {
+			return v.readShared(ctx, dir, o)
+		}
+	}
+	l, _, err := v.list(ctx, dir, o, false)
+	return l, err
+}
+
+// list reads a directory. It returns a Past if one is asked for, or if v reads an earlier moment.
+func (v *V2) list(ctx context.Context, dir string, o ReadOptions, withPast bool) (*Listing, *client.Past, error) {
+	answer := &spilledAnswer{past: withPast || v.At != client.At{}}
 	if o.Spill {
 		ctx = decoding.With(ctx, answer.decode)
 	}
-	r, err := v.Get(ctx, dir, o.GetOptions)
-	if o.Hidden && client.IsCode(err, client.CodeUnauthorized) {
-		o.Hidden = false
-		if r, err = v.Get(ctx, dir, o.GetOptions); err == nil && r.Node.Dir {
-			v.Warn("without names that begin with _, which only the role root can list")
+	var r *client.Response
+	var past *client.Past
+	noHidden, err := ReadPermitted(dir, o.GetOptions, func(dir string, o client.GetOptions) (err error) {
+		if answer.past {
+			r, past, err = v.GetAt(ctx, dir, v.At, o)
+		} else {
+			r, err = v.Client.Get(ctx, dir, o)
 		}
-	}
+		return err
+	})
 	if err != nil {
-		return nil, err
+		return nil, past, err
+	}
+	if noHidden && r.Node.Dir {
+		v.Warn("without names that begin with _, which only the role root can list")
 	}
 	l := ListingOf(r)
 	if o.Spill {
 		answer.complete(l)
 	}
-	return l, nil
+	l.NoHidden = noHidden
+	return l, past, nil
+}
+
+// ReadPermitted makes a read of hidden names, and asks for less while it is refused: first without
+// those names, and then with a final slash, because the pattern /app/* covers /app/ but not /app.
+func ReadPermitted(dir string, o client.GetOptions,
+	read func(dir string, o client.GetOptions) error) (noHidden bool, err error) {
+	err = read(dir, o)
+	if !o.Hidden || !client.IsCode(err, client.CodeUnauthorized) {
+		return false, err
+	}
+	o.Hidden = false
+	err = read(dir, o)
+	if client.IsCode(err, client.CodeUnauthorized) && !strings.HasSuffix(dir, "/") {
+		err = read(dir+"/", o)
+	}
+	return true, err
 }
 
 // TTLOfCopy is the TTL that a copy of a node gets. A key of the v2 API that is overdue shows none
@@ -99,73 +135,6 @@ func walk(dir *client.Node, depth int, yield func(Entry, error) bool) bool {
 		}
 	}
 	return true
-}
-
-// writers is how many keys are written at the same time: they share a sync of the server's log.
-const writers = 16
-
-// Write implements Space. Removals and directories go in order, and keys between them at the same
-// time.
-func (v *V2) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	slots := make(chan struct{}, writers)
-	var running sync.WaitGroup
-	for w, err := range writes {
-		if err != nil {
-			cancel(err)
-			break
-		}
-		alone := !o.Foreign || w.Remove || w.Dir
-		if alone {
-			running.Wait()
-		}
-		slots <- struct{}{}
-		if ctx.Err() != nil {
-			break
-		}
-		running.Go(func() {
-			defer func() { <-slots }()
-			if err := o.finish(w, v.write(ctx, w)); err != nil {
-				cancel(err)
-			}
-		})
-		if alone {
-			running.Wait()
-		}
-	}
-	running.Wait()
-	return context.Cause(ctx)
-}
-
-// write carries out one write. A directory that is there keeps what is in it and gets the TTL.
-func (v *V2) write(ctx context.Context, w Write) error {
-	if w.Remove {
-		_, err := v.Delete(ctx, w.Key, client.DeleteOptions{Dir: w.Dir, PrevIndex: w.PrevIndex})
-		return err
-	}
-	o := client.SetOptions{TTL: time.Duration(w.TTL) * time.Second, Exist: w.Exist, PrevIndex: w.PrevIndex}
-	if !w.Dir {
-		_, err := v.Set(ctx, w.Key, w.Value, o)
-		return err
-	}
-	o.Dir, o.Exist = true, cmp.Or(w.Exist, client.Absent)
-	_, err := v.Set(ctx, w.Key, "", o)
-	if w.Exist != client.Whatever || !client.IsCode(err, client.CodeNodeExists) {
-		return err
-	}
-	there, err := v.Get(ctx, w.Key, client.GetOptions{Quorum: true, NamesOnly: true})
-	switch {
-	case err != nil:
-		return err
-	case !there.Node.Dir:
-		return keyError(client.CodeNotDir, w.Key, int64(there.Index))
-	case w.TTL == 0 && TTLOfCopy(there.Node) == 0:
-		return nil
-	}
-	o.Exist = client.Present
-	_, err = v.Set(ctx, w.Key, "", o)
-	return err
 }
 
 const pauseAfterCut = 100 * time.Millisecond

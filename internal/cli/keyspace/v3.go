@@ -25,17 +25,22 @@ type V3 struct {
 	*v3conn.Conn
 	kv     pb.KVClient
 	leases pb.LeaseClient
+	v2     *client.Client // asks the same cluster about shares
 	warn   func(text string)
 	at     int64 // the revision that is read; 0: the latest
 }
 
 // NewV3 sends nothing yet. warn is told of what is left out or cannot be kept, from any goroutine.
 func NewV3(cfg client.Config, warn func(text string)) (*V3, error) {
+	v2, err := client.New(cfg)
+	if err != nil {
+		return nil, err
+	}
 	conn, err := v3conn.New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	return &V3{Conn: conn, kv: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn), warn: warn}, nil
+	return &V3{Conn: conn, kv: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn), v2: v2, warn: warn}, nil
 }
 
 // Flat implements Space.

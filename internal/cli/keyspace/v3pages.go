@@ -34,6 +34,7 @@ type reader struct {
 	cluster  uint64
 	stale    bool // there is no leader, and a member answers from its own state
 	ttls     ttlCache
+	shared   *v2TTLs // may be nil
 }
 
 // get asks for one page.
@@ -83,10 +84,15 @@ func (r *reader) count(ctx context.Context, s span) (int, error) {
 }
 
 func (r *reader) addTTL(ctx context.Context, n *client.Node) error {
-	if !r.o.TTLs || r.stale { // only the leader knows
+	if r.o.TTLs && !r.stale { // only the leader knows
+		if err := r.ttls.fill(ctx, r.v, n); err != nil {
+			return err
+		}
+	}
+	if r.shared == nil {
 		return nil
 	}
-	return r.ttls.fill(ctx, r.v, n)
+	return r.shared.apply(ctx, n, r.o.Shared)
 }
 
 // errStop ends a scan whose consumer has had enough.

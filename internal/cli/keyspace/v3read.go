@@ -15,6 +15,12 @@ import (
 // Read implements Space.
 func (v *V3) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error) {
 	d := &directory{reader: reader{v: v, o: o, revision: v.at}, prefix: Prefix(dir)}
+	if o.Shared != IgnoreSharedExpiry {
+		var err error
+		if d.shared, err = v.readV2TTLs(ctx, dir); err != nil {
+			return nil, err
+		}
+	}
 	if err := d.open(ctx, dir); err != nil {
 		return nil, err
 	}
@@ -33,6 +39,12 @@ func (v *V3) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 	}
 	l.Below = func(yield func(Entry, error) bool) { finishStream(d.entries(ctx, yield), yield) }
 	l.Sorted = func(yield func(*client.Node, error) bool) { finishStream(d.sorted(ctx, yield), yield) }
+	if o.Shared == RefuseSharedExpiry && d.shared != nil { // before the caller has written anything
+		if _, err := Count(l.Sorted); err != nil {
+			return nil, err
+		}
+		d.shared = nil
+	}
 	return l, nil
 }
 

@@ -70,7 +70,7 @@ func transferAtomically(ctx context.Context, s *session.Session, space keyspace.
 		if err != nil {
 			return err
 		}
-		if implied := n.Key != from && len(n.Nodes) > 0 && n.Expiration == nil; !implied {
+		if !isImplied(n, from) {
 			writes = append(writes, keyspace.Replacing(nil, movedNode(s, n, from, to)))
 		}
 		if remove {

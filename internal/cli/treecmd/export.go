@@ -47,7 +47,7 @@ func Export(f *flags.Set) session.Action {
 		at := session.Target{Key: s.DirArg(words), Whole: true, Both: s.Given["to-etcd3"]}
 		return s.WithSpace(ctx, at, func(space keyspace.Space) error {
 			o := everythingSpilled()
-			o.TTLs = *format != "yaml"
+			o.TTLs, o.Shared = *format != "yaml", keyspace.AddSharedExpiry
 			l, err := s.ReadDir(ctx, space, at.Key, o)
 			switch {
 			case err != nil:

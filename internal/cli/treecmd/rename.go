@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
-	"sync/atomic"
 
 	"pando/client"
 	"pando/internal/cli/console"
@@ -67,9 +65,11 @@ func transferred(ctx context.Context, con *console.Console, space keyspace.Space
 		if r.Node.Dir {
 			return nil, exit.Usage(con.FormatKey(from) + ": is a directory; -r takes it with everything in it")
 		}
-		return keyspace.Each([]*client.Node{r.Node}), nil
+		return keyspace.Each([]*client.Node{r.Node}), space.AskOtherAPI(ctx, r.Node, keyspace.RefuseSharedExpiry)
 	}
-	l, err := space.Read(ctx, from, everything())
+	o := everything()
+	o.Shared = keyspace.RefuseSharedExpiry
+	l, err := space.Read(ctx, from, o)
 	if err != nil {
 		return nil, err
 	}
@@ -86,18 +86,23 @@ func transferred(ctx context.Context, con *console.Console, space keyspace.Space
 	return nil, err
 }
 
+// isImplied reports whether the copy of a directory below from comes with the copies of its contents.
+func isImplied(n *client.Node, from string) bool {
+	return n.Key != from && len(n.Nodes) > 0 && n.Expiration == nil
+}
+
 // writeCopies stops at the first failure, and then says what it leaves behind.
 func writeCopies(ctx context.Context, s *session.Session, space keyspace.Space, all keyspace.Nodes,
 	from, to string) error {
 	copies := keyspace.Map(all, func(n *client.Node) (keyspace.Write, bool) {
-		return keyspace.Write{Node: movedNode(s, n, from, to), Exist: client.Absent}, true
+		return keyspace.Write{Node: movedNode(s, n, from, to), Exist: client.Absent}, !isImplied(n, from)
 	})
-	var begun atomic.Bool
+	begun := false
 	err := space.Write(ctx, copies, keyspace.WriteOptions{Done: func(_ keyspace.Write, err error) error {
-		begun.CompareAndSwap(false, err == nil)
+		begun = begun || err == nil
 		return err
 	}})
-	if err != nil && begun.Load() {
+	if err != nil && begun {
 		s.Warn(s.FormatKey(from) + " is unchanged, and " + s.FormatKey(to) + " has a part of the copy")
 	}
 	return err
@@ -139,36 +144,4 @@ func removeCopied(ctx context.Context, con *console.Console, space keyspace.Spac
 		return errors.New("all keys were copied, but some originals stay: their revision was compacted meanwhile")
 	}
 	return err
-}
-
-// Prune removes the empty directories below a directory.
-func Prune(*flags.Set) session.Action {
-	return session.OnKey(nil, func(ctx context.Context, s *session.Session, space keyspace.Space, dir string) error {
-		l, err := space.Read(ctx, dir, everything())
-		if err != nil {
-			return err
-		}
-		all, err := leavesFirst(space, l.Sorted)
-		if err != nil {
-			return err
-		}
-		full := map[string]bool{s.CleanName(dir): true} // which stays itself
-		for i := range all {
-			if !i.Dir || full[i.Key] {
-				full[path.Dir(i.Key)] = true
-				continue
-			}
-			_, err := space.Delete(ctx, i.Key, client.DeleteOptions{Dir: true})
-			if err == nil {
-				err = s.ShowLine(change{sign: '-', Node: i}.report(), s.FormatKey(i.Key)+"/")
-			}
-			switch {
-			case client.IsCode(err, client.CodeNotEmpty): // somebody has written there
-				full[path.Dir(i.Key)] = true
-			case err != nil && !client.IsCode(err, client.CodeKeyNotFound):
-				return err
-			}
-		}
-		return nil
-	})
 }

@@ -58,11 +58,13 @@ func (r Reader) readV2(ctx context.Context, dir string, at client.At) (*Side, *c
 	side := &Side{Nodes: keyspace.Each[*client.Node](nil), Timed: map[string]bool{}, timedDirs: map[string]bool{}}
 	o := client.GetOptions{Recursive: true, Sorted: true, Quorum: present, Hidden: true}
 	o.NamesOnly = r.Space.Flat() // an undo through v3 asks only for the TTLs
-	found, past, err := r.get(ctx, dir, at, o)
-	if client.IsCode(err, client.CodeUnauthorized) {
-		o.Hidden, side.noHidden = false, true
+	var found *client.Response
+	var past *client.Past
+	noHidden, err := keyspace.ReadPermitted(dir, o, func(dir string, o client.GetOptions) (err error) {
 		found, past, err = r.get(ctx, dir, at, o)
-	}
+		return err
+	})
+	side.noHidden = noHidden
 	missing := client.IsCode(err, client.CodeKeyNotFound) ||
 		client.IsCode(err, client.CodeNotDir) && (!present || r.Space.Flat())
 	if err != nil && (!missing || past == nil) {
@@ -94,7 +96,7 @@ func (r Reader) get(ctx context.Context, dir string, at client.At,
 		return found, past, err
 	}
 	past = &client.Past{Shares: r.oldShares(ctx)}
-	for above := path.Dir(dir); above != keyspace.Root; above = path.Dir(above) {
+	for above := path.Dir(path.Clean(dir)); above != keyspace.Root; above = path.Dir(above) {
 		if parent, err := r.Client.Get(ctx, above, client.GetOptions{}); err == nil && parent.Node.Expiration != nil {
 			past.ExpiresAbove = true
 		}

@@ -1,0 +1,169 @@
+package keyspace
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"pando/client"
+)
+
+const (
+	// slots limits the writes that are under way. They share a sync of the server's log.
+	slots = 64
+	// slotBytes is how much of a value takes another slot. A small server refuses many large requests.
+	slotBytes = 16 << 10
+	// maxPostponed is how many removals of directories may wait for those of further keys.
+	maxPostponed = 4096
+)
+
+// Write implements Space. Writes are under way together, unless one's key is at or below another's.
+// After a failure, those that have begun still finish.
+func (v *V2) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
+	if !o.OneByOne {
+		writes = directoriesByLevel(writes)
+	}
+	p := pipeline{v: v, o: o, running: map[string]int{}, results: make(chan result, slots)}
+	for w, err := range writes {
+		p.failed = cmp.Or(p.failed, err)
+		if p.failed != nil {
+			break
+		}
+		p.start(ctx, w)
+		if o.OneByOne {
+			p.drain()
+		}
+		if p.failed != nil {
+			break
+		}
+	}
+	p.drain()
+	return cmp.Or(context.Cause(ctx), p.failed)
+}
+
+// directoriesByLevel moves the removals of directories behind the removals of keys that follow them,
+// the deepest level first. Otherwise each directory would hold up all writes until it is empty.
+func directoriesByLevel(writes iter.Seq2[Write, error]) iter.Seq2[Write, error] {
+	return func(yield func(Write, error) bool) {
+		levels, postponed := map[int][]Write{}, 0
+		flush := func() bool {
+			for _, level := range slices.Backward(slices.Sorted(maps.Keys(levels))) {
+				for _, w := range levels[level] {
+					if !yield(w, nil) {
+						return false
+					}
+				}
+			}
+			clear(levels)
+			postponed = 0
+			return true
+		}
+		for w, err := range writes {
+			if err != nil {
+				yield(w, err)
+				return
+			}
+			due := postponed == maxPostponed || (postponed > 0 && !w.Remove)
+			if due && !flush() {
+				return
+			}
+			if w.Remove && w.Dir {
+				level := strings.Count(w.Key, "/")
+				levels[level] = append(levels[level], w)
+				postponed++
+			} else if !yield(w, nil) {
+				return
+			}
+		}
+		flush()
+	}
+}
+
+// pipeline is the writes that are under way. The goroutine that calls Write owns it.
+type pipeline struct {
+	v       *V2
+	o       WriteOptions
+	running map[string]int // the slots that each key has taken
+	taken   int
+	results chan result // gets one for each write, and has room for all
+	failed  error
+}
+
+type result struct {
+	Write
+	err error
+}
+
+// start begins a write as soon as it may, unless an earlier one has failed by then.
+func (p *pipeline) start(ctx context.Context, w Write) {
+	needed := 1
+	if !w.Remove {
+		needed = min(slots, 1+len(w.Value)/slotBytes)
+	}
+	for len(p.results) > 0 || p.taken+needed > slots || p.isRelated(w.Key) {
+		p.finishOne()
+	}
+	p.failed = cmp.Or(p.failed, context.Cause(ctx))
+	if p.failed != nil {
+		return
+	}
+	p.running[w.Key] = needed
+	p.taken += needed
+	go func() { p.results <- result{w, p.v.write(ctx, w)} }()
+}
+
+func (p *pipeline) isRelated(key string) bool {
+	for other := range p.running {
+		if Within(key, other) || Within(other, key) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *pipeline) finishOne() {
+	r := <-p.results
+	p.taken -= p.running[r.Key]
+	delete(p.running, r.Key)
+	p.failed = cmp.Or(p.failed, p.o.finish(r.Write, r.err))
+}
+
+func (p *pipeline) drain() {
+	for len(p.running) > 0 {
+		p.finishOne()
+	}
+}
+
+// write carries out one write. A directory that is there keeps what is in it and gets the TTL.
+func (v *V2) write(ctx context.Context, w Write) error {
+	if w.Remove {
+		_, err := v.Delete(ctx, w.Key, client.DeleteOptions{Dir: w.Dir, PrevIndex: w.PrevIndex})
+		return err
+	}
+	o := client.SetOptions{TTL: time.Duration(w.TTL) * time.Second, Exist: w.Exist, PrevIndex: w.PrevIndex}
+	if !w.Dir {
+		_, err := v.Set(ctx, w.Key, w.Value, o)
+		return err
+	}
+	o.Dir, o.Exist = true, cmp.Or(w.Exist, client.Absent)
+	_, err := v.Set(ctx, w.Key, "", o)
+	if w.Exist != client.Whatever || !client.IsCode(err, client.CodeNodeExists) {
+		return err
+	}
+	there, err := v.Get(ctx, w.Key, client.GetOptions{Quorum: true, NamesOnly: true})
+	switch {
+	case err != nil:
+		return err
+	case !there.Node.Dir:
+		return keyError(client.CodeNotDir, w.Key, int64(there.Index))
+	case w.TTL == 0 && TTLOfCopy(there.Node) == 0:
+		return nil
+	}
+	o.Exist = client.Present
+	_, err = v.Set(ctx, w.Key, "", o)
+	return err
+}
