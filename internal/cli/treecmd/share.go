@@ -23,9 +23,13 @@ import (
 func Share(f *flags.Set) session.Action {
 	keep := f.String("keep", "", "Where both APIs have keys that differ, those of this `API` win: v2 or v3.")
 	end := f.Bool("end", false, "End it. Both APIs keep a copy; with --keep only that one does.")
+	force := f.Bool("force", false, forceHelp)
 	return func(ctx context.Context, s *session.Session, words []string) error {
 		if len(words) > 1 || *end && len(words) == 0 {
 			return exit.Usage("Error:  a directory is required")
+		}
+		if *force && (*keep == "" || *end) {
+			return exit.Usage("Error:  --force is for a share that begins with --keep")
 		}
 		c, err := s.Connect(ctx)
 		if err != nil {
@@ -37,10 +41,12 @@ func Share(f *flags.Set) session.Action {
 			err = c.EndShareKeeping(ctx, v2key.Name(words[0]), *keep)
 		case *end:
 			err = c.EndShare(ctx, v2key.Name(words[0]))
-		case *keep != "":
-			err = shareKeeping(ctx, s, c, v2key.Name(words[0]), *keep)
+		case *keep != "" && !*force:
+			if err = checkKeeping(ctx, s, c, v2key.Name(words[0]), *keep); err == nil {
+				err = c.Share(ctx, v2key.Name(words[0]), *keep)
+			}
 		default:
-			err = c.Share(ctx, v2key.Name(words[0]), "")
+			err = c.Share(ctx, v2key.Name(words[0]), *keep)
 		}
 		if err != nil {
 			return err
@@ -54,41 +60,38 @@ func Share(f *flags.Set) session.Action {
 	}
 }
 
-// shareKeeping shares a directory, and warns if the API whose keys win had none.
-func shareKeeping(ctx context.Context, s *session.Session, c *client.Client, dir, keep string) error {
+// checkKeeping applies checkRemovals to the keys of the API that loses. It leaves a wrong name of an
+// API to the server.
+func checkKeeping(ctx context.Context, s *session.Session, c *client.Client, dir, keep string) error {
 	v3, err := s.V3Space(c)
 	if err != nil {
 		return err
 	}
 	defer v3.Close()
-	loser := s.V2Space(c)
-	if keep == "v2" {
-		loser = v3
+	winner, loser := s.V2Space(c), keyspace.Space(v3)
+	switch keep {
+	case "v2":
+	case "v3":
+		winner, loser = loser, winner
+	default:
+		return nil
 	}
-	before, _ := countKeys(ctx, loser, dir) // the share does not depend on the warning
-	if err := c.Share(ctx, dir, keep); err != nil || before == 0 {
-		return err
+	var keys comparison
+	if keys.have, err = keysBelow(ctx, loser, dir); err == nil {
+		keys.want, err = keysBelow(ctx, winner, dir)
 	}
-	if after, err := countKeys(ctx, loser, dir); err == nil && after == 0 {
-		warnOfEmptySource(s.Console, "the "+keep+" side", dir, before)
+	if err != nil {
+		return fmt.Errorf("cannot count the keys that would be removed (--force skips that): %w", err)
 	}
-	return nil
+	return checkRemovals(s.Console, keys, dir)
 }
 
-// countKeys counts the keys below a directory.
-func countKeys(ctx context.Context, space keyspace.Space, dir string) (int, error) {
+// keysBelow returns the names in a directory, which need not exist.
+func keysBelow(ctx context.Context, space keyspace.Space, dir string) (keyspace.Nodes, error) {
 	o := everythingSpilled()
-	o.NamesOnly = true
-	l, err := space.Read(ctx, dir+"/", o)
-	switch {
-	case client.IsCode(err, client.CodeKeyNotFound):
-		return 0, nil
-	case err != nil:
-		return 0, err
-	case space.Flat():
-		return l.Count, nil
-	}
-	return keyspace.Count(keyspace.Map(l.Below, func(e keyspace.Entry) (any, bool) { return nil, !e.Dir }))
+	o.NamesOnly, o.NoValues, o.Live = true, true, true
+	nodes, err := readOrNothing(ctx, space, dir+"/", o)
+	return keyspace.Map(nodes, func(n *client.Node) (*client.Node, bool) { return n, n.Key != dir }), err
 }
 
 // listShares prints how often each directory was asked for by each API, and which are shared. Every member has counted for itself.
