@@ -268,6 +268,9 @@ func (r *request) goesElsewhere(resp *reply, last bool) bool {
 	if r.final || (last && resp.StatusCode < http.StatusInternalServerError) {
 		return false
 	}
+	if r.safe() && resp.isWebPage() {
+		return true
+	}
 	lacksRoute := resp.verdict == verdict.Refused && resp.StatusCode == http.StatusNotFound &&
 		resp.Header.Get("X-Etcd-Index") == ""
 	return resp.verdict.Repeatable(r.safe()) || (r.recent && lacksRoute)
@@ -339,5 +342,11 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 	if !r.watch || !succeeded(resp.StatusCode) {
 		resp.Body = impatientBody{resp.Body, max(c.maxSilence(), r.patience), cancel}
 	}
-	return &reply{resp, to.url, to.login, cancel, !r.safe(), c.judge(r, resp)}, true, nil
+	response := &reply{resp, to.url, to.login, cancel, !r.safe(), c.judge(r, resp)}
+	if err := r.checkSender(response); err != nil {
+		_ = response.Close() // nothing more is read
+		to.spare.Failed()
+		return nil, true, err
+	}
+	return response, true, nil
 }

@@ -120,6 +120,9 @@ func readRefusal(r *reply) error {
 	if json.Unmarshal(body, e) != nil || e.Message == "" {
 		e = &Error{Message: strings.TrimSpace(string(body))}
 	}
+	if r.isWebPage() {
+		e.Message = r.fromStranger("a web page").Error()
+	}
 	if to, err := r.Location(); err == nil && r.StatusCode < http.StatusBadRequest {
 		e.Message = fmt.Sprintf("the request cannot follow the redirect (%d) to %s", r.StatusCode, to.Redacted())
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 )
 
+const snapshotPath = "/v2/snapshot"
+
 // Snapshot is a consistent state of a whole cluster, as the bytes of a .snap file: all keys, hidden ones too, users, roles and
 // the hashes of passwords.
 type Snapshot struct {
@@ -20,7 +22,7 @@ type Snapshot struct {
 // a connection that breaks shows as an error of Read.
 func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 	// A million keys take seconds to be measured, in which the server says nothing.
-	resp, err := c.do(ctx, request{method: http.MethodGet, path: "/v2/snapshot", watch: true})
+	resp, err := c.do(ctx, request{method: http.MethodGet, path: snapshotPath, watch: true})
 	if err != nil {
 		return nil, err
 	}

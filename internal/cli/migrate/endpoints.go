@@ -130,7 +130,10 @@ func (a asker) do(ctx context.Context, method, url string, into any) (status int
 	if answer.Code != http.StatusOK {
 		return answer.Code, fmt.Errorf("%s: %s", url, answer.Status)
 	}
-	return answer.Code, json.Unmarshal(answer.Body, into)
+	if json.Unmarshal(answer.Body, into) != nil {
+		return answer.Code, fmt.Errorf("%s: the response is not from etcd or Pando: %.60q", url, answer.Body)
+	}
+	return answer.Code, nil
 }
 
 // askV3 lists the members by gRPC, and adds to the facts how v3 is used. It logs in only if the list

@@ -88,6 +88,9 @@ func (e *link) post(ctx context.Context, c *call) (sent bool, err error) {
 	if err := lenient.Unmarshal(body, c.reply.(proto.Message)); err != nil {
 		return true, status.Error(codes.Internal, err.Error())
 	}
+	if c.reply.(interface{ GetHeader() *pb.ResponseHeader }).GetHeader() == nil {
+		return true, status.Errorf(codes.Internal, "the response is not from etcd or Pando: %.60q", body)
+	}
 	return true, nil
 }
 

@@ -72,21 +72,25 @@ func (r Response) FromMember() bool {
 	return r.Header.Get("X-Etcd-Cluster-Id") != "" || r.Header.Get("X-Etcd-Index") != "" || ownBody.MatchString(r.Body)
 }
 
-// peekBytes is how much of a body Peek returns.
+// peekBytes is how much of a body Head returns.
 const peekBytes = 512
 
 // Peek describes a response, whose body can still be read whole. It waits only for an error's body.
 func Peek(resp *http.Response) Response {
 	r := Response{Status: resp.StatusCode, Header: resp.Header}
-	if r.Status < http.StatusBadRequest {
-		return r
+	if r.Status >= http.StatusBadRequest {
+		r.Body = Head(resp)
 	}
+	return r
+}
+
+// Head waits for the beginning of a body, which can still be read whole.
+func Head(resp *http.Response) string {
 	body := bufio.NewReaderSize(resp.Body, peekBytes)
 	resp.Body = struct {
 		io.Reader
 		io.Closer
 	}{body, resp.Body}
 	head, _ := body.Peek(peekBytes) // the body may be shorter
-	r.Body = string(head)
-	return r
+	return string(head)
 }
