@@ -143,6 +143,7 @@ func (p *Proxy) tryRPC(r *http.Request, a *attempt, body *rpcBody) (*http.Respon
 	a.connected.Store(true)
 	out := r.Clone(r.Context())
 	out.URL.Scheme, out.URL.Host, out.RequestURI, out.Body = a.to.url.Scheme, a.to.url.Host, "", body
+	out.Host = "" // the member's name: etcd's Go clients up to 3.5.0 send an authority that net/http refuses
 	out.Header.Set("X-Forwarded-For", forwardedFor(r))
 	// With this metadata, etcd and all versions of Pando do not take the proxy's certificate for the caller's.
 	out.Header.Set("Grpcgateway-Accept", "application/grpc")
