@@ -158,6 +158,9 @@ func (p *Proxy) try(r *http.Request, a *attempt) (*http.Response, error) {
 	target := *r.URL
 	target.Scheme, target.Host = a.to.url.Scheme, a.to.url.Host
 	out.URL = &target
+	if p.usesForwardProxy(out) {
+		addressMember(out)
+	}
 	a.body.Reader = r.Body
 	if r.GetBody != nil {
 		a.body.Reader, _ = r.GetBody() // see keepBody
@@ -167,6 +170,24 @@ func (p *Proxy) try(r *http.Request, a *attempt) (*http.Response, error) {
 		out.Body = &a.body
 	}
 	return withValidStatus(p.transport.RoundTrip(out))
+}
+
+// usesForwardProxy reports whether a forward proxy will read a request, and not only tunnel it.
+func (p *Proxy) usesForwardProxy(r *http.Request) bool {
+	if p.transport.Proxy == nil || r.URL.Scheme != "http" {
+		return false
+	}
+	through, _ := p.transport.Proxy(r) // the transport reports the error
+	return through != nil && strings.HasPrefix(through.Scheme, "http")
+}
+
+// addressMember moves the client's host from Host, which tells a forward proxy where to connect, to
+// X-Forwarded-Host, by which the member still knows its own page.
+func addressMember(r *http.Request) {
+	if r.Header.Get("X-Forwarded-Host") == "" {
+		r.Header.Set("X-Forwarded-Host", r.Host)
+	}
+	r.Host = r.URL.Host
 }
 
 // withValidStatus refuses a status that net/http reads, but panics to write.
