@@ -8,7 +8,8 @@
 //   - A write is applied at most once. Another member is tried only if nothing could be sent to the first, or if that
 //     member has refused a small v2 write with 503. If the answer is lost, the client is told. Reads are tried everywhere.
 //   - Members are asked for the member list all at once, at intervals and when one of them has failed. Most votes win, and a
-//     list is never exchanged for none: what was known last is what is tried.
+//     list is never exchanged for none: what was known last is what is tried. Another cluster ID is followed
+//     only if it looks like a restore (knownCluster.continuesAs).
 //   - gRPC calls and WebSockets go through, too. The proxy's certificate never names the user of a client's request.
 //
 // The proxy keeps one order of client URLs for HTTP and one for gRPC, and uses the first URL. No client's request makes
@@ -73,6 +74,7 @@ type Cluster struct {
 	ID         uint64
 	PeerURLs   []string // of all members
 	ClientURLs []string // of those that have published them
+	NamedURLs  []string // NAME=PEER-URL, of those that have a name
 }
 
 // Proxy is a running proxy: an http.Handler for the client port. Any goroutine may call its methods.
@@ -91,10 +93,12 @@ type Proxy struct {
 	rpcEndpoints endpoints
 	rpcTransport *http.Transport
 
-	// These are the refresher's: the peer URLs as known last, what the file holds, and that nobody answers.
-	peers, written []string
-	silent         bool
-	cluster        atomic.Uint64 // whose they are; for any goroutine
+	// These fields are the refresher's.
+	known, written knownCluster // as seen last, and as in the file
+	silent         bool         // nobody answers
+	stranger       uint64       // the other cluster that the log has warned of
+
+	cluster atomic.Uint64 // known.ID, for any goroutine
 
 	looked    chan struct{} // closed when the members have been asked once
 	hurry     chan struct{} // holds one wish to ask them soon
@@ -114,23 +118,24 @@ func New(ctx context.Context, cfg Config) (*Proxy, error) {
 		looked: make(chan struct{}), hurry: make(chan struct{}, 1), budget: budget.New(budget.Options{}),
 		rpcEndpoints: endpoints{rpc: true},
 	}
-	peers, found, err := p.file.load()
+	known, found, err := p.file.load()
 	switch {
 	case err != nil:
 		return nil, err
 	case found:
-		p.log.Info("proxy: using peer urls from the cluster file", zap.Strings("urls", peers), zap.String("file", p.file.name))
-		p.written = peers
+		p.log.Info("proxy: using peer urls from the cluster file", zap.Strings("urls", known.PeerURLs), zap.String("file", p.file.name))
+		p.written = known
 	default:
-		if peers, err = cfg.Bootstrap(ctx); err != nil {
+		if known.PeerURLs, err = cfg.Bootstrap(ctx); err != nil {
 			return nil, err
 		}
 		if err := p.file.makeDir(); err != nil {
 			return nil, err
 		}
-		p.log.Info("proxy: using peer urls", zap.Strings("urls", peers))
+		p.log.Info("proxy: using peer urls", zap.Strings("urls", known.PeerURLs))
 	}
-	p.peers = peers
+	p.known = known
+	p.cluster.Store(known.ID)
 	p.forward = p.forwarder()
 	p.life, p.cancel = context.WithCancel(context.Background())
 	p.watches, p.stop = context.WithCancel(p.life)

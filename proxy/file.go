@@ -19,7 +19,7 @@ import (
 // maxFile bounds what is read of the file, in bytes.
 const maxFile = 1 << 20
 
-// clusterFile keeps the peer URLs over restarts, as etcd's proxy does: {"PeerURLs":["http://..."]}, readable by the owner
+// clusterFile keeps the known cluster over restarts, in the JSON of knownCluster, readable by the owner
 // only. What was saved is durable, and at any moment the file is whole.
 type clusterFile struct {
 	fs        fsys.FS
@@ -31,28 +31,26 @@ func newClusterFile(f fsys.FS, dataDir string) clusterFile {
 	return clusterFile{fs: f, dir: dir, name: filepath.Join(dir, datadir.ProxyMembers)}
 }
 
-type clusterJSON struct{ PeerURLs []string }
-
-// load reads the URLs. found is false if there is no file yet.
-func (c clusterFile) load() (peers []string, found bool, err error) {
+// load reads the file. found is false if there is no file yet.
+func (c clusterFile) load() (known knownCluster, found bool, err error) {
 	file, err := c.fs.OpenFile(c.name, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, false, nil
+		return known, false, nil
 	}
 	if err != nil {
-		return nil, false, c.advise(err)
+		return known, false, c.advise(err)
 	}
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(file, maxFile))
 	if err != nil {
-		return nil, false, c.advise(err)
+		return known, false, c.advise(err)
 	}
-	var content clusterJSON
-	if err := json.Unmarshal(text, &content); err != nil {
-		return nil, false, c.advise(err)
+	if err := json.Unmarshal(text, &known); err != nil {
+		return known, false, c.advise(err)
 	}
 	at := urls.Place{}
-	for _, text := range content.PeerURLs { // which somebody may have written by hand
+	var peers []string
+	for _, text := range known.PeerURLs { // which somebody may have written by hand
 		text = strings.TrimSpace(text)
 		if u, err := at.Parse(text); err == nil {
 			text = u
@@ -62,9 +60,10 @@ func (c clusterFile) load() (peers []string, found bool, err error) {
 		}
 	}
 	if len(peers) == 0 {
-		return nil, false, c.advise(errors.New("it names no member"))
+		return known, false, c.advise(errors.New("it names no member"))
 	}
-	return peers, true, nil
+	known.PeerURLs = peers
+	return known, true, nil
 }
 
 func (c clusterFile) advise(err error) error {
@@ -78,8 +77,8 @@ func (c clusterFile) advise(err error) error {
 func (c clusterFile) makeDir() error { return durable.MakeDir(c.fs, c.dir) }
 
 // save exchanges the file for another.
-func (c clusterFile) save(urls []string) error {
-	text, err := json.Marshal(clusterJSON{urls})
+func (c clusterFile) save(known knownCluster) error {
+	text, err := json.Marshal(known)
 	if err != nil {
 		return err
 	}

@@ -58,11 +58,19 @@ func (p *Proxy) refresh() {
 	case <-p.hurry:
 	default:
 	}
-	c, err := p.mostSay(p.askAll())
+	replies := p.askAll()
+	own := slices.DeleteFunc(slices.Clone(replies), func(r reply) bool {
+		return r.err == nil && !p.known.continuesAs(r.Cluster, replies)
+	})
+	c, err := p.mostSay(own)
+	if err != nil && len(own) < len(replies) {
+		p.warnOfStranger(replies)
+		return
+	}
 	if err != nil {
 		if p.life.Err() == nil && !p.silent { // once, not each second
 			p.silent = true
-			p.log.Warn("proxy: cannot refresh the member list; keeping the known members", zap.Strings("peer urls", p.peers), zap.Error(err))
+			p.log.Warn("proxy: cannot refresh the member list; keeping the known members", zap.Strings("peer urls", p.known.PeerURLs), zap.Error(err))
 		}
 		return
 	}
@@ -74,7 +82,7 @@ func (p *Proxy) refresh() {
 		p.log.Warn("proxy: another cluster answers at the peer urls, as after a restore; requests go there now",
 			zap.String("from", fmt.Sprintf("%x", before)), zap.String("to", fmt.Sprintf("%x", c.ID)))
 	}
-	p.peers = c.PeerURLs
+	p.known, p.stranger = knownCluster{c.PeerURLs, c.ID, c.NamedURLs}, 0
 	if len(c.ClientURLs) > 0 { // members that have just been started have none yet
 		p.endpoints.replace(c.ClientURLs)
 		p.rpcEndpoints.replace(c.ClientURLs)
@@ -82,17 +90,28 @@ func (p *Proxy) refresh() {
 	p.save()
 }
 
-// save writes the file when it does not say the same.
-func (p *Proxy) save() {
-	if slices.Equal(p.peers, p.written) {
+// warnOfStranger says once what to do if only another cluster has replied.
+func (p *Proxy) warnOfStranger(replies []reply) {
+	if slices.ContainsFunc(replies, func(r reply) bool { return r.err == nil && r.ID == p.stranger }) {
 		return
 	}
-	if err := p.file.save(p.peers); err != nil {
+	p.stranger = replies[slices.IndexFunc(replies, func(r reply) bool { return r.err == nil })].ID
+	p.log.Warn("proxy: only another cluster answers at the peer urls, and gets no requests. "+
+		"If it was restored from this proxy's cluster, remove "+p.file.name+" and restart the proxy",
+		zap.String("own", fmt.Sprintf("%x", p.known.ID)), zap.String("other", fmt.Sprintf("%x", p.stranger)))
+}
+
+// save writes the file when it does not say the same.
+func (p *Proxy) save() {
+	if p.known.equal(p.written) {
+		return
+	}
+	if err := p.file.save(p.known); err != nil {
 		p.log.Error("proxy: cannot save the member list", zap.String("file", p.file.name), zap.Error(err))
 		return
 	}
-	p.log.Info("proxy: updated peer urls in cluster file", zap.Strings("from", p.written), zap.Strings("to", p.peers))
-	p.written = p.peers
+	p.log.Info("proxy: updated peer urls in cluster file", zap.Strings("from", p.written.PeerURLs), zap.Strings("to", p.known.PeerURLs))
+	p.written = p.known
 }
 
 // reply is what one member said.
@@ -105,7 +124,7 @@ type reply struct {
 func (p *Proxy) askAll() []reply {
 	ctx, cancel := context.WithCancel(p.life)
 	defer cancel()
-	peers := p.peers[:min(len(p.peers), maxPeers)]
+	peers := p.known.PeerURLs[:min(len(p.known.PeerURLs), maxPeers)]
 	replies := make(chan reply, len(peers))
 	for _, url := range peers {
 		go func() { // ends with ctx, and is waited for below
@@ -115,6 +134,7 @@ func (p *Proxy) askAll() []reply {
 			}
 			slices.Sort(c.PeerURLs)
 			slices.Sort(c.ClientURLs)
+			slices.Sort(c.NamedURLs)
 			replies <- reply{c, err}
 		}()
 	}
@@ -138,7 +158,7 @@ func (p *Proxy) mostSay(replies []reply) (*Cluster, error) {
 	votes := map[string]int{}
 	var best *Cluster
 	score := 0
-	var failed error
+	failed := errors.New("no member has sent its list")
 	for i, r := range replies {
 		if r.err != nil {
 			failed = errors.Join(failed, r.err)

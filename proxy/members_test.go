@@ -92,7 +92,7 @@ func TestMembersAreFollowed(t *testing.T) {
 		want := strings.Join(list(first, first+2).ClientURLs, " ")
 		await(t, want, func() bool { return urlsOf(p) == want })
 	}
-	want := `{"PeerURLs":["http://p4","http://p5","http://p6"]}`
+	want := `{"PeerURLs":["http://p4","http://p5","http://p6"],"ID":"1"}`
 	await(t, want, func() bool { return inFile(t, dir) == want })
 	if info, err := os.Stat(filepath.Join(dir, "proxy", "cluster")); err != nil || info.Mode() != 0o600 {
 		t.Error(info, err)
@@ -184,7 +184,7 @@ func TestFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := newClusterFile(disk, dir)
-	if err := errors.Join(c.makeDir(), c.save([]string{"http://a"})); err != nil {
+	if err := errors.Join(c.makeDir(), c.save(knownCluster{PeerURLs: []string{"http://a"}})); err != nil {
 		t.Fatal(err)
 	}
 	disk.OnCall(func(call fsystest.Call) fsystest.Fault {
@@ -193,7 +193,7 @@ func TestFile(t *testing.T) {
 		}
 		return fsystest.Fault{}
 	})
-	if err := c.save([]string{"http://b"}); !errors.Is(err, syscall.ENOSPC) {
+	if err := c.save(knownCluster{PeerURLs: []string{"http://b"}}); !errors.Is(err, syscall.ENOSPC) {
 		t.Error(err)
 	}
 	disk.OnCall(nil)
@@ -201,9 +201,9 @@ func TestFile(t *testing.T) {
 	if err := disk.Crash(to, func() bool { return false }); err != nil {
 		t.Fatal(err)
 	}
-	urls, found, err := newClusterFile(fsys.OS, to).load()
-	if err != nil || !found || !slices.Equal(urls, []string{"http://a"}) {
-		t.Errorf("after a power cut: %v, %v, %v", urls, found, err)
+	known, found, err := newClusterFile(fsys.OS, to).load()
+	if err != nil || !found || !slices.Equal(known.PeerURLs, []string{"http://a"}) {
+		t.Errorf("after a power cut: %v, %v, %v", known, found, err)
 	}
 }
 
@@ -217,9 +217,9 @@ func TestFileByHand(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "proxy", "cluster"), []byte(`{"PeerURLs":`+text+`}`), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		urls, found, err := newClusterFile(fsys.OS, dir).load()
-		if err != nil || !found || !slices.Equal(urls, []string{"http://a:1", "http://b:1"}) {
-			t.Errorf("%s: %q, %v", text, urls, err)
+		known, found, err := newClusterFile(fsys.OS, dir).load()
+		if err != nil || !found || !slices.Equal(known.PeerURLs, []string{"http://a:1", "http://b:1"}) {
+			t.Errorf("%s: %q, %v", text, known, err)
 		}
 	}
 }

@@ -115,7 +115,7 @@ func (c *cluster) ask(_ context.Context, url string) (Cluster, error) {
 	if !found {
 		return said, errors.New("no answer")
 	}
-	return Cluster{said.ID, slices.Clone(said.PeerURLs), slices.Clone(said.ClientURLs)}, nil
+	return Cluster{said.ID, slices.Clone(said.PeerURLs), slices.Clone(said.ClientURLs), slices.Clone(said.NamedURLs)}, nil
 }
 
 func (c *cluster) set(url string, said *Cluster) {

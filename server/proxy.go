@@ -99,6 +99,11 @@ func askCluster(ctx context.Context, client *http.Client, peerURL string) (proxy
 	for _, m := range c.Members {
 		all.PeerURLs = append(all.PeerURLs, m.PeerURLs...)
 		all.ClientURLs = append(all.ClientURLs, m.ClientURLs...)
+		for _, url := range m.PeerURLs {
+			if m.Name != "" {
+				all.NamedURLs = append(all.NamedURLs, m.Name+"="+url)
+			}
+		}
 	}
 	envproxy.WarnNow(client.Transport.(*http.Transport), slices.Concat(all.PeerURLs, all.ClientURLs))
 	return all, nil

@@ -39,7 +39,7 @@ func knows(t *testing.T, p *server.Server, members ...*cluster.Member) {
 				return fmt.Errorf("%v is not in %s", m, text)
 			}
 		}
-		if n := strings.Count(string(text), "http://"); n != len(members) {
+		if n := strings.Count(string(text), `"http://`); n != len(members) {
 			return fmt.Errorf("%d members are in %s", n, text)
 		}
 		return nil

@@ -33,7 +33,7 @@ func TestProxies(t *testing.T) {
 			}
 			file := filepath.Join(p.Dir, "proxy", "cluster")
 			text, err := os.ReadFile(file)
-			if want := `{"PeerURLs":["` + m.Peer + `"]}`; err != nil || string(text) != want {
+			if want := `{"PeerURLs":["` + m.Peer + `"]`; err != nil || !strings.HasPrefix(string(text), want) {
 				t.Errorf("%s, %v, want %s", text, err, want)
 			}
 			if err := p.Stop(); err != nil {
