@@ -70,6 +70,15 @@ func (m *member) isLost(nodes []node) bool {
 	return m != nil && !slices.ContainsFunc(nodes, func(n node) bool { return n.name() == m.id && n.Value == m.value })
 }
 
+// retries reports whether another attempt follows an error. A member, unless it is nil, can register
+// only once. So after it has tried to, a response that is not the service's does not end the search.
+func (m *member) retries(err error) bool {
+	if errors.Is(err, errUnreachable) {
+		return true
+	}
+	return m != nil && m.sent && errors.Is(err, ErrBadEndpoint)
+}
+
 // search is one search for the members of a token.
 type search struct {
 	*client
@@ -91,7 +100,7 @@ func (s Service) find(ctx context.Context, self *member) ([]config.Member, error
 			return nil, ErrLost
 		case err == nil:
 			return parse(nodes, size)
-		case !errors.Is(err, errUnreachable):
+		case !self.retries(err):
 			return nil, err
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
@@ -233,6 +242,9 @@ func (s search) register(ctx context.Context, d *directory) error {
 
 // next waits for a change and takes it over. Whatever it is but one more member, the directory is read again.
 func (s search) next(ctx context.Context, d *directory) error {
+	if d.index == 0 { // a watch would begin in the past, and find members that have been removed since
+		return fmt.Errorf("%w for a watch: its response lacks X-Etcd-Index", errUnreachable)
+	}
 	a, err := s.watch(ctx, "", true, d.index+1)
 	if err == nil {
 		n := *a.Node
