@@ -2,6 +2,7 @@ package tracing
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
@@ -66,7 +67,10 @@ func (c *collector) Stop(context.Context) error {
 func (c *collector) UploadTraces(_ context.Context, spans []*otlp.ResourceSpans) error {
 	ctx, cancel := context.WithTimeout(c.life, sendTimeout)
 	defer cancel()
-	_, err := service.NewTraceServiceClient(c.conn).Export(ctx, &service.ExportTraceServiceRequest{ResourceSpans: spans})
+	resp, err := service.NewTraceServiceClient(c.conn).Export(ctx, &service.ExportTraceServiceRequest{ResourceSpans: spans})
+	if partly := resp.GetPartialSuccess(); partly.GetRejectedSpans() > 0 {
+		err = fmt.Errorf("the collector has rejected %d spans: %.200q", partly.RejectedSpans, partly.ErrorMessage)
+	}
 	if err != nil {
 		c.failure.Do(func() {
 			c.log.Warn("cannot send spans, so they are dropped", zap.String("collector", c.conn.Target()), zap.Error(err))
