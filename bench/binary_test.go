@@ -129,7 +129,13 @@ func TestWorkloads(t *testing.T) {
 			_, before := look(t, s.Endpoint, "/")
 			args := []string{
 				c.workload, "--endpoints", s.Endpoint, "--clients", "4", "--connections", "3", "--keys", strconv.Itoa(keys), "--prefix", prefix,
-				"--value-size", strconv.Itoa(size), "--watchers", strconv.Itoa(watchers), "--count", strconv.Itoa(count),
+				"--value-size", strconv.Itoa(size),
+			}
+			if !strings.Contains(c.flags, "--count") {
+				args = append(args, "--count", strconv.Itoa(count))
+			}
+			if strings.HasPrefix(c.workload, "watch") {
+				args = append(args, "--watchers", strconv.Itoa(watchers))
 			}
 			r := pandoBench(t, append(args, strings.Fields(c.flags)...)...)
 			_, after := look(t, s.Endpoint, "/")
@@ -305,8 +311,9 @@ func TestSecure(t *testing.T) {
 			t.Fatalf("%s: %s", c[0], resp.Status)
 		}
 	}
-	for _, workload := range []string{"put", "watch-one"} {
-		r := pandoBench(t, workload, "--endpoints", s.Endpoint, "--ca-file", ca.File, "--username", "root:it", "--count", "30", "--watchers", "3")
+	for _, workload := range []string{"put", "watch-one --watchers 3"} {
+		r := pandoBench(t, append(strings.Fields(workload),
+			"--endpoints", s.Endpoint, "--ca-file", ca.File, "--username", "root:it", "--count", "30")...)
 		if r.Requests < 30 || r.Errors != 0 {
 			t.Errorf("%s: %d requests, %d errors: %q", workload, r.Requests, r.Errors, r.ErrorExamples)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/cli/flags"
 	"pando/internal/duration"
 	"pando/internal/flaghelp"
 )
@@ -59,8 +60,7 @@ type Options struct {
 // asked for, which is then on out; any other says in one line what is wrong.
 func Parse(args []string, out io.Writer) (*Options, error) {
 	o := &Options{}
-	f := flag.NewFlagSet("pando bench", flag.ContinueOnError)
-	f.SetOutput(io.Discard)
+	f := flags.New("pando bench")
 	endpoints := f.String("endpoints", "http://127.0.0.1:2379",
 		"`URLs` of servers, separated by commas. The connections are spread over them. "+
 			"Default: the member on this machine, or http://127.0.0.1:2379.")
@@ -69,7 +69,7 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 		"`Number` of TCP connections. Default: one per client, or with --v3 one per eight.")
 	f.Float64Var(&o.Rate, "rate", 0,
 		"`Requests` per second in all. Latency counts from when each was due. 0: no limit.")
-	duration.Var(f, &o.Duration, "duration", 10*time.Second,
+	duration.Var(f.FlagSet, &o.Duration, "duration", 10*time.Second,
 		"`Duration` of the run. With fill or --count, it applies only if it is given.")
 	f.Int64Var(&o.Count, "count", 0, "Stop after this many `requests`, or writes in watch-one.")
 	f.IntVar(&o.Keys, "keys", 1000, "`Number` of different keys.")
@@ -95,21 +95,19 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 	}
 	if len(args) == 0 || errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintf(out, usage, aboutWorkloads(workloads), aboutWorkloads(workloadsV3))
-		fmt.Fprint(out, flaghelp.Entries(f))
+		fmt.Fprint(out, flaghelp.Entries(f.FlagSet))
 		return nil, flag.ErrHelp
 	}
 	if err != nil {
 		return nil, err
 	}
-	if f.NArg() > 0 {
-		return nil, fmt.Errorf("%q is neither a flag nor its value", f.Arg(0))
+	if err := o.checkLine(f); err != nil {
+		return nil, err
 	}
-	given := map[string]bool{}
-	f.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	if !given["duration"] && (o.Count > 0 || o.Workload == "fill") {
+	if !f.Has("duration") && (o.Count > 0 || o.Workload == "fill") {
 		o.Duration = 0
 	}
-	if o.Connections == 0 && !given["connections"] {
+	if o.Connections == 0 && !f.Has("connections") {
 		if o.Connections = o.Clients; o.V3 {
 			o.Connections = (o.Clients + clientsPerConn - 1) / clientsPerConn
 		}
@@ -125,6 +123,21 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 		return nil, err
 	}
 	return o, o.check()
+}
+
+// checkLine refuses the words and flags that would have no effect on the run.
+func (o *Options) checkLine(f *flags.Set) error {
+	w, known := o.workloads()[o.Workload]
+	switch {
+	case f.NArg() > 0:
+		return fmt.Errorf("%q is neither a flag nor its value", f.Arg(0))
+	case !known: // check explains that
+	case f.Has("reads") && o.Workload != "mixed":
+		return errors.New("--reads is only for the workload mixed")
+	case f.Has("watchers") && !w.watches:
+		return errors.New("--watchers is only for the workloads watch-one and watch-each")
+	}
+	return f.Check("ca-file", "cert-file", "key-file", "username", "pid")
 }
 
 // check says which option makes no sense.

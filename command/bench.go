@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -16,7 +15,6 @@ import (
 
 	"pando/bench"
 	"pando/internal/certs/ca"
-	"pando/internal/cli/flags"
 	"pando/internal/cli/localmember"
 	"pando/internal/cli/output"
 	"pando/internal/cluster/start/enroll"
@@ -60,11 +58,7 @@ func runBench(p *program, args []string) int {
 
 // chooseBenchTarget directs a run without --endpoints at the member on this machine, if there is one.
 func (p *program) chooseBenchTarget(o *bench.Options, args []string) error {
-	given := func(name string) bool {
-		return slices.ContainsFunc(args, func(word string) bool {
-			return strings.HasPrefix(word, "-") && flags.Name(word) == name
-		})
-	}
+	given := func(name string) bool { return hasFlag(args, name) }
 	if given("endpoints") {
 		return nil
 	}

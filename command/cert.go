@@ -51,11 +51,11 @@ func runCert(p *program, args []string) int {
 	r := certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour), newKey: ca.NewKey}
 	c.StringVar(&r.out, "out", "", "`Directory` for the files, created if missing; - prints them.")
 	c.Func("key-type", "`Type` of the key: ecdsa, or rsa for old clients. Default: ecdsa.", r.setKeyType)
-	c.Func("allow", "`Prefix` of the keys to read and write, such as /service/. May be repeated.", r.allow.add)
-	c.Func("allow-read", "`Prefix` of the keys to read only. May be repeated.", r.allowRead.add)
+	c.Repeatable("allow", "`Prefix` of the keys to read and write, such as /service/. May be repeated.", r.allow.add)
+	c.Repeatable("allow-read", "`Prefix` of the keys to read only. May be repeated.", r.allowRead.add)
 	c.Var(&r.ttl, "ttl", "`Time` after which the certificate expires.")
 	return c.run(args, func(words []string) error {
-		switch issues := r.out != "" || len(r.allow)+len(r.allowRead) > 0; {
+		switch issues := slices.ContainsFunc([]string{"out", "allow", "allow-read", "ttl", "key-type"}, c.Has); {
 		case len(words) == 1 && r.out != "":
 			return c.withMember(func(m *enroll.Local) error { return r.issue(p, m, words[0]) })
 		case len(words) == 1 && !issues && slices.Contains(listWords, words[0]):

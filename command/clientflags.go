@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"pando/internal/cli/flags"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 )
@@ -28,18 +29,39 @@ func (p *program) afterClientFlags(args []string) (code int, handled bool) {
 	}
 	before, after := words[:len(words)-global.NArg()], global.Args()[1:]
 	switch c.name {
-	case "health", "version":
+	case "version":
+		if len(after) > 0 {
+			return runVersion(p, after), true
+		}
+		return p.runClient(args), true
+	case "health":
 		return p.runClient(args), true
 	case "help":
 		return help(p, after), true
 	case "bench":
-		return p.dispatch(slices.Concat([]string{c.name, "-o", string(format)}, before, after)), true
+		return p.dispatch(slices.Concat([]string{c.name, "-o", string(format)}, notOutranked(global.Uses, after), after)), true
 	}
 	p.format = format
 	name, _, _ := strings.Cut(before[0], "=") // the value may be a password
 	err := fmt.Errorf("%s before a command is a flag of the client. "+
 		"This command takes only its own flags, after its name", name)
 	return p.fail(c.name, 1, err), true
+}
+
+// notOutranked returns the flags from before a command's name that are not given again after it.
+func notOutranked(before []flags.Use, after []string) (words []string) {
+	for _, use := range before {
+		if !hasFlag(after, use.Name) {
+			words = append(words, "--"+use.Name+"="+use.Value)
+		}
+	}
+	return words
+}
+
+func hasFlag(args []string, name string) bool {
+	return slices.ContainsFunc(args, func(word string) bool {
+		return strings.HasPrefix(word, "-") && flags.Name(word) == name
+	})
 }
 
 // noteIgnoredEndpoints says if a variable of the client names none of the addresses that a command

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptrace"
 	"os"
@@ -18,6 +17,7 @@ import (
 
 	"pando/config"
 	"pando/internal/certs/ca"
+	"pando/internal/cli/flags"
 	"pando/internal/cli/localmember"
 	"pando/internal/cli/output"
 	"pando/internal/cluster/start/enroll"
@@ -29,7 +29,7 @@ import (
 // onMember is what env, token and cert have in common: flags, and the member that they name.
 type onMember struct {
 	*program
-	*flag.FlagSet
+	*flags.Set
 	help                      string
 	dataDir, name, configFile string
 }
@@ -38,8 +38,7 @@ type onMember struct {
 var errUsage = errors.New("usage")
 
 func newOnMember(p *program, command, help string) *onMember {
-	c := &onMember{program: p, FlagSet: flag.NewFlagSet(command, flag.ContinueOnError), help: help}
-	c.SetOutput(io.Discard) // run prints the error
+	c := &onMember{program: p, Set: flags.New(command), help: help}
 	c.StringVar(&c.dataDir, "data-dir", "",
 		"The member's data `directory`. Default: as for the server, or "+localmember.PackageDataDir+".")
 	c.StringVar(&c.name, "name", "", "The member's `name`, if it has the default data directory.")
@@ -49,15 +48,14 @@ func newOnMember(p *program, command, help string) *onMember {
 
 // run reads the flags, wherever they stand, gives the other words to do, and returns the exit code.
 func (c *onMember) run(args []string, do func(words []string) error) int {
-	var words []string
-	err := c.Parse(args)
-	for ; err == nil && c.NArg() > 0; err = c.Parse(c.Args()[1:]) {
-		words = append(words, c.Arg(0))
-	}
+	words, err := c.ParseWords(args, 0)
 	code := badFlag
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(c.out, c.help, flaghelp.Entries(c.FlagSet))
 		return 0
+	}
+	if err == nil {
+		err = c.checkFlags()
 	}
 	if err == nil {
 		if err = do(words); err == nil {
@@ -68,6 +66,13 @@ func (c *onMember) run(args []string, do func(words []string) error) int {
 		}
 	}
 	return c.fail(c.Name(), code, err)
+}
+
+func (c *onMember) checkFlags() error {
+	if c.Has("data-dir") && (c.Has("name") || c.Has("config-file")) {
+		return errors.New("--name and --config-file have no effect with --data-dir")
+	}
+	return c.Check()
 }
 
 // member finds the member by the settings that the server would go by, or else by `pando env`.

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/cli/flags"
 	"pando/internal/endpoint"
 	"pando/internal/flaghelp"
 	"pando/internal/system"
@@ -51,25 +52,23 @@ type localCluster struct {
 // runLocal is the sub-command. It returns the exit code.
 func runLocal(p *program, args []string) int {
 	c := localCluster{out: p.out}
-	f := flag.NewFlagSet("pando local", flag.ContinueOnError)
-	f.SetOutput(p.errOut)
-	f.Usage = func() {}
+	f := flags.New("pando local")
 	dir := f.String("dir", "local.pando", "`Directory` for the members' data.")
 	clients := f.String("clients", "127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379", "Client `addresses`, one for each member.")
 	peers := f.String("peers", "127.0.0.1:2380,127.0.0.1:22380,127.0.0.1:32380", "Peer `addresses`, one for each member.")
-	switch err := f.Parse(args); {
+	extra, err := parseLocal(f, args)
+	switch {
 	case errors.Is(err, flag.ErrHelp):
-		fmt.Fprint(p.out, localUsage, flaghelp.Entries(f))
+		fmt.Fprint(p.out, localUsage, flaghelp.Entries(f.FlagSet))
 		return 0
-	case err != nil: // package flag has said it
-		fmt.Fprintln(p.errOut, "See 'pando local --help'.")
-		return badFlag
+	case err != nil:
+		return p.fail("local", badFlag, err)
 	}
-	c.dir, c.extra = *dir, f.Args()
+	c.dir, c.extra = *dir, extra
 	var clientsErr, peersErr error
 	c.clients, clientsErr = addresses("--clients", *clients)
 	c.peers, peersErr = addresses("--peers", *peers)
-	err := errors.Join(clientsErr, peersErr)
+	err = errors.Join(clientsErr, peersErr)
 	if err == nil && len(c.clients) != len(c.peers) {
 		err = fmt.Errorf("%d client addresses but %d peer addresses", len(c.clients), len(c.peers))
 	}
@@ -84,6 +83,18 @@ func runLocal(p *program, args []string) int {
 		return 1
 	}
 	return 0
+}
+
+// parseLocal reads the command's own flags, and returns the flags of the members.
+func parseLocal(f *flags.Set, args []string) ([]string, error) {
+	extra, err := f.ParseWords(args, 0)
+	if err != nil {
+		return nil, err
+	}
+	if len(extra) > 0 && f.Dashes != 0 {
+		return nil, errors.New("it takes no arguments, and the flags of the members follow --")
+	}
+	return extra, f.Check()
 }
 
 // addresses reads a list of host:port. URLs are understood, because every other flag takes those.

@@ -35,6 +35,8 @@ func runToken(p *program, args []string) int {
 		switch {
 		case len(words) == 0, len(words) == 1 && words[0] == "create":
 			return c.withMember(func(m *enroll.Local) error { return printToken(p, m, lasts.duration()) })
+		case c.Has("ttl"):
+			return fmt.Errorf("%w: --ttl is only for a new token", errUsage)
 		case len(words) == 1 && slices.Contains(listWords, words[0]):
 			return c.withMember(func(m *enroll.Local) error { return listTokens(p, m) })
 		case len(words) == 2 && slices.Contains(revokeWords, words[0]) && words[1] != "":

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -17,6 +18,9 @@ func runVersion(p *program, args []string) int {
 	if slices.ContainsFunc(args, isHelpFlag) {
 		fmt.Fprintln(p.out, "Usage: pando version\n\nPrints the version, and the etcd that it matches.")
 		return 0
+	}
+	if len(args) > 0 {
+		return p.fail("version", badFlag, errors.New("it takes no arguments, and no flag but --output"))
 	}
 	report := output.Object{
 		"version": config.Version, "commit": config.Commit(),

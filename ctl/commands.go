@@ -23,10 +23,13 @@ func noFlags(do session.Action) definition { return func(*flags.Set) session.Act
 // command is an entry of the table.
 type command struct {
 	name    string // one word, or two: "member list"
-	words   string // what follows it, as help shows it
+	words   string // what follows it, as help shows it; check takes the number of arguments from here
 	about   string // one line
 	example string // lines that can be typed as they are
 	define  definition
+	rules   []rule // which flags and arguments do not go together
+
+	usageStatus int // the exit status of a line that check refuses; 0: the usual status
 
 	rest    int  // flags end behind that many words: what follows is a command line of its own. 0: never
 	long    bool // may last: no --total-timeout unless it is given
@@ -79,29 +82,43 @@ func treeCommands() []*command {
 		{name: "export", words: "[DIR]", about: "print a directory with everything below, to be imported", define: withAt(treecmd.Export), v3: true, long: true,
 			example: "pando export /config > config.json\npando export --format yaml /config"},
 		{name: "import", words: "[FILE]", about: "write keys from a file: exported, or JSON, YAML, TOML of your own", define: treecmd.Import, v3: true, long: true,
+			rules:   []rule{needs("--prune", "--force")},
 			example: "pando import --dry-run --prune config.json\npando import --to /staging config.json"},
 		{name: "undo", words: "DIR", about: "put a directory back as it was; shows what would change, and asks", define: treecmd.Undo, v3: true, long: true,
+			rules:   []rule{needs("--from", "--backup-key")},
 			example: "pando undo /config --before 4711     # an index that pando history prints\npando undo /config --to 10m --dry-run\npando undo /config --from pando.snap"},
 		{name: "backup", words: "FILE|DIR|-", about: "save everything that a running cluster has, verified", define: backupcmd.Backup, long: true,
+			rules: []rule{
+				needs("--data-dir", "--backup-dir", "--wal-dir", "--backup-wal-dir"),
+				excludes("--data-dir", "FILE|DIR|-", "--keep", "--endpoints"),
+			},
 			example: "pando backup /var/backups/pando/ --keep 7\npando backup - | ssh backup@host 'cat > pando.snap'"},
 		{name: "restore", words: "FILE|DIR|URL", about: "make a member of a new cluster from a backup or a stopped member", define: backupcmd.Restore, long: true,
+			rules: []rule{offline},
 			example: "pando restore pando.snap --data-dir /var/lib/pando --bump-index 1000000000\n" +
 				"pando restore /var/lib/pando/.keep/old --data-dir /var/lib/pando --bump-index 1000000000\n" +
 				"pando restore pando.snap --data-dir /var/lib/pando --name n1 --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380"},
-		{name: "inspect", words: "FILE|DIR|URL", about: "say what a backup or a data directory holds", define: backupcmd.Inspect, long: true},
-		{name: "dump-log", words: "--data-dir DIR", about: "print the log of a member, entry by entry", define: backupcmd.DumpLog, long: true},
+		{name: "inspect", words: "FILE|DIR|URL", about: "say what a backup or a data directory holds", define: backupcmd.Inspect, long: true,
+			rules: []rule{offline}},
+		{name: "dump-log", words: "DIR", about: "print the log of a member, entry by entry", define: backupcmd.DumpLog, long: true,
+			rules: []rule{offline, excludes("--data-dir", "DIR")}},
 		{name: "diff", words: "DIR FILE|URL", about: "compare a directory with a file or another cluster, or with its past", define: withAt(noFlags(treecmd.Diff)), v3: true, long: true,
-			example: "pando diff /config config.json\npando diff /config http://10.0.0.2:2379/config\npando diff /config --at 10m          # what has changed since"},
+			usageStatus: 2, // 1 means a difference
+			example:     "pando diff /config config.json\npando diff /config http://10.0.0.2:2379/config\npando diff /config --at 10m          # what has changed since"},
 		{name: "lock", words: "NAME [-- COMMAND ...]", about: "hold a lock while a command runs, or until Ctrl-C", define: keycmd.Lock, rest: 1, long: true,
 			example: "pando lock backup -- ./backup.sh\npando lock --timeout 5 backup -- ./backup.sh    # exit 124: somebody else has it\n" +
 				"pando ls /_locks/backup                         # the holder, and those who wait"},
 		{name: "elect", words: "KEY VALUE [-- COMMAND ...]", about: "lead while a command runs, or until Ctrl-C", define: keycmd.Elect, rest: 2, long: true,
+			rules:   []rule{excludes("--listen", "VALUE", "--ttl")},
 			example: "pando elect /service/leader \"$(uname -n)\" -- ./serve\npando elect --listen /service/leader"},
 		{name: "mirror", words: "SOURCE DESTINATION", about: "keep a directory of another cluster the same", define: treecmd.Mirror, v3: true, long: true, endless: true,
+			rules:   []rule{needs("--prune", "--force"), ignores("takes its clusters from its arguments", clusterFlags...)},
 			example: "pando mirror --prune http://10.0.0.1:2379/config http://10.1.0.1:2379/config"},
 		{name: "share", words: "[DIR]", about: "let a directory belong to both APIs; without one, show who uses which", define: treecmd.Share, long: true,
+			rules:   []rule{needs("DIR", "--keep"), needs("--keep", "--force")},
 			example: "pando share /service\npando share --end /service"},
 		{name: "completion", words: "bash|zsh|fish", about: "print what a shell needs to complete commands and keys", define: noFlags(completion),
+			rules:   []rule{offline},
 			example: "source <(pando completion bash)"},
 		{name: "complete", define: complete, v3: true},
 	}
@@ -153,13 +170,26 @@ func adminCommands() []*command {
 func (c *command) hasFormatsInEtcdctl() bool {
 	first, _, _ := strings.Cut(c.name, " ")
 	return slices.Contains([]string{"undo", "dump-log", "history", "top", "migrate", "status"}, first) ||
-		slices.ContainsFunc(keyCommands(), func(k *command) bool { return k.name == c.name })
+		c.isKeyCommand()
 }
+
+// isOfEtcd reports whether etcd's client has the command. Under the name etcdctl, such a command
+// accepts every line that etcd's client accepts. Only the name of etcd's import is left.
+func (c *command) isOfEtcd() bool {
+	return c.plain || c.name == "backup" || c.name == "cluster-health" || c.isKeyCommand()
+}
+
+func (c *command) isKeyCommand() bool {
+	return slices.ContainsFunc(keyCommands(), func(k *command) bool { return k.name == c.name })
+}
+
+// isForShells reports whether only completion scripts run the command.
+func (c *command) isForShells() bool { return c.about == "" }
 
 // Commands calls show for each command, in the order of the help, with what follows its name and a line about it.
 func Commands(show func(name, words, about string)) {
 	for _, c := range commands() {
-		if c.about != "" { // the others are for shells
+		if !c.isForShells() {
 			show(c.name, c.words, c.about)
 		}
 	}

@@ -69,7 +69,7 @@ func offers(con *console.Console, c *command, fl *flag.Flag) bool {
 func listCommands(con *console.Console, to io.Writer, list []*command) {
 	fmt.Fprintf(to, "usage: %s [flags] COMMAND [flags] ...\n\n", con.Program())
 	for _, c := range list {
-		if c.about != "" && !lacks(con, c.name) {
+		if !c.isForShells() && !lacks(con, c.name) {
 			fmt.Fprintf(to, "  %-16s %s\n", c.name, c.about)
 		}
 	}

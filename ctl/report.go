@@ -83,7 +83,7 @@ func explainFailure(ctx context.Context, s *session.Session, cmd *command, f *ex
 	if strings.Join(advice, "") == "" {
 		advice = append(advice, advise(s, cmd, err))
 	}
-	advice = append(advice, s.HintAtServerVariable(err), s.HintAtLoginOfV3(err))
+	advice = append(advice, s.HintAtServerVariable(err), s.HintAtLoginOfV3(err), s.HintAtPasswordFile(err))
 	failed.Advice = slices.DeleteFunc(advice, func(line string) bool { return line == "" })
 	s.Format.Fail(s.Err, prefix, failed)
 }

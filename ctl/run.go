@@ -57,7 +57,12 @@ func run(ctx context.Context, s *session.Session, args []string) int {
 	}
 	global.Visit(s.NoteFlag)
 	f.Visit(s.NoteFlag)
-	warnOfExtraWords(s.Console, cmd, words)
+	line := commandLine{cmd: cmd, before: global, after: f, words: words}
+	if err := line.check(s); err != nil {
+		usage := "usage: " + synopsis(s.Console, cmd)
+		s.Format.Fail(s.Err, exit.Prefix, output.Failure{Error: err.Error(), Advice: []string{usage}})
+		return cmp.Or(cmd.usageStatus, exit.StatusUsage)
+	}
 	limited, cancel := s.Begin(ctx, cmd.name, cmd.long)
 	defer cancel()
 	err = do(limited, s, words)
@@ -65,16 +70,6 @@ func run(ctx context.Context, s *session.Session, args []string) int {
 		err = flushed
 	}
 	return report(ctx, s, cmd, isEndless(s.Console, cmd, f), err)
-}
-
-// warnOfExtraWords only warns, because scripts may pass such words. It does not repeat them, because
-// they may be a part of a secret. Plain commands check their words themselves.
-func warnOfExtraWords(con *console.Console, cmd *command, words []string) {
-	unlimited := strings.Contains(cmd.words, "...") || cmd.about == ""
-	if con.Etcdctl || cmd.plain || unlimited || len(words) <= len(strings.Fields(cmd.words)) {
-		return
-	}
-	con.Warn("extra arguments are not used; quote one that has spaces. Usage: " + synopsis(con, cmd))
 }
 
 // lacks reports whether a command is unknown under the program's name. To etcdctl, this one is v3's.

@@ -13,7 +13,6 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/console"
-	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
@@ -31,9 +30,6 @@ func History(f *flags.Set) session.Action {
 	f.Alias("recursive", "r")
 	since := sinceFlag(f, "Show only what happened")
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		if len(words) > 1 {
-			return exit.Usage("Error:  history takes one key")
-		}
 		o := client.HistoryOptions{V3: s.V3, Recursive: *recursive, Since: *since}
 		if len(words) == 1 {
 			o.Key = cmp.Or(words[0], keyspace.Root)

@@ -33,8 +33,8 @@ func isSilent(m client.MigrationMember) bool { return m.Program == "" }
 func runsEtcd(m client.MigrationMember) bool { return m.Program == "etcd" }
 
 // MigrateStatus prints how far a live move from etcd has come, and compares the members' v2 keys.
-func MigrateStatus(ctx context.Context, s *session.Session, words []string) error {
-	c, state, err := findPando(ctx, s, words)
+func MigrateStatus(ctx context.Context, s *session.Session, _ []string) error {
+	c, state, err := findPando(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -50,8 +50,8 @@ func MigrateStatus(ctx context.Context, s *session.Session, words []string) erro
 }
 
 // MigrateFinish ends a live move, after which no etcd can be a member.
-func MigrateFinish(ctx context.Context, s *session.Session, words []string) error {
-	c, before, err := findPando(ctx, s, words)
+func MigrateFinish(ctx context.Context, s *session.Session, _ []string) error {
+	c, before, err := findPando(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -67,10 +67,7 @@ func MigrateFinish(ctx context.Context, s *session.Session, words []string) erro
 }
 
 // findPando returns a client whose first endpoint runs Pando, and that member's view of the move.
-func findPando(ctx context.Context, s *session.Session, words []string) (*client.Client, client.Migration, error) {
-	if len(words) > 0 {
-		return nil, client.Migration{}, exit.Usage("Error:  this command takes no arguments")
-	}
+func findPando(ctx context.Context, s *session.Session) (*client.Client, client.Migration, error) {
 	c, err := s.NewClient()
 	if err != nil {
 		return nil, client.Migration{}, err

@@ -13,7 +13,6 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/console"
-	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
 	"pando/internal/wait"
@@ -30,10 +29,7 @@ const (
 // Top prints the clients that cause the most load.
 func Top(f *flags.Set) session.Action {
 	once := f.Bool("once", false, "Print the list once, not every two seconds.")
-	return func(ctx context.Context, s *session.Session, words []string) error {
-		if len(words) > 0 {
-			return exit.Usage("Error:  top takes no arguments")
-		}
+	return func(ctx context.Context, s *session.Session, _ []string) error {
 		c, err := s.Connect(ctx)
 		if err != nil {
 			return err

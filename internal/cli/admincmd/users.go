@@ -130,9 +130,12 @@ func UserGrant(f *flags.Set) session.Action { return changeRoles(f, keyspace.Acc
 func UserRevoke(f *flags.Set) session.Action { return changeRoles(f, keyspace.Accounts.RevokeUser) }
 
 func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, string, []string) error) session.Action {
-	roles := f.String("roles", "", "`Names` of roles, separated by commas.")
+	var names []string
+	f.Repeatable("roles", "`Names` of roles, separated by commas. May be repeated.", func(text string) error {
+		names = append(names, strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' })...)
+		return nil
+	})
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		names := strings.FieldsFunc(*roles, func(r rune) bool { return r == ',' || r == ' ' })
 		if len(names) == 0 {
 			return exit.Usage("No roles specified; please use `-roles`")
 		}

@@ -1,8 +1,9 @@
-// Package flags extends package flag with aliases, with flags between the arguments, and with the kinds
-// of values that several commands take. It does no I/O.
+// Package flags extends package flag with aliases, with flags between the arguments, with the kinds of
+// values that several commands take, and with a check that no flag is lost. It does no I/O.
 package flags
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"io"
@@ -20,12 +21,16 @@ type Set struct {
 	*flag.FlagSet
 	Short map[string]string // flag → the letter that stands for it too
 
-	WordsAfterDashes int // how many words ParseWords has found after "--"
+	Uses   []Use // the flags that have been parsed, in their order
+	Dashes int   // how many words ParseWords has found before "--"; -1 without "--"
+
+	aliases map[string]string // other name → flag
 }
 
 // New returns an empty set, which prints nothing by itself.
 func New(name string) *Set {
-	f := &Set{FlagSet: flag.NewFlagSet(name, flag.ContinueOnError), Short: map[string]string{}}
+	f := &Set{FlagSet: flag.NewFlagSet(name, flag.ContinueOnError), Dashes: -1}
+	f.Short, f.aliases = map[string]string{}, map[string]string{}
 	f.SetOutput(io.Discard) // the caller prints the error
 	f.Usage = func() {}
 	return f
@@ -34,10 +39,13 @@ func New(name string) *Set {
 // Alias gives a flag another name.
 func (f *Set) Alias(name, other string) {
 	f.Var(f.Lookup(name).Value, other, "")
+	f.aliases[other] = name
 	if len(other) == 1 {
 		f.Short[name] = other
 	}
 }
+
+func (f *Set) mainName(name string) string { return cmp.Or(f.aliases[name], name) }
 
 // TTL defines --ttl.
 func (f *Set) TTL() *Duration {
@@ -55,13 +63,27 @@ func (d *Duration) String() string { return time.Duration(*d).String() }
 func (d *Duration) Set(text string) error {
 	value, err := durations.Parse(text, time.Second)
 	if err != nil {
-		value, err = durations.Parse(text+"s", time.Second) // 1m30
+		value, err = durations.Parse(text+impliedUnit(text), time.Second)
 	}
 	if err != nil {
 		return errors.New("parse error") // the words of package flag, which scripts have seen
 	}
 	*d = Duration(value)
 	return nil
+}
+
+// lastUnit matches the unit in front of a final number that has none.
+var lastUnit = regexp.MustCompile(`(\pL+)[ ,]*[0-9.]+ *$`)
+
+// impliedUnit returns the unit of the last number in 1m30, 1h30, 1d12 or 1w2, and otherwise "".
+func impliedUnit(text string) string {
+	found := lastUnit.FindStringSubmatch(text)
+	if found == nil {
+		return ""
+	}
+	const day = 24 * time.Hour
+	unit, _ := durations.Parse("1"+found[1], durations.NoUnit) // an unknown unit is 0
+	return map[time.Duration]string{time.Minute: "s", time.Hour: "m", day: "h", 7 * day: "d"}[unit]
 }
 
 // ExactlyOne reports whether exactly one of several flags that exclude each other was given.
@@ -81,7 +103,7 @@ func (f *Set) ParseWords(args []string, rest int) (words []string, err error) {
 		word := args[0]
 		switch {
 		case word == "--":
-			f.WordsAfterDashes = len(args) - 1
+			f.Dashes = len(words)
 			return append(words, args[1:]...), nil
 		case strings.HasPrefix(word, "-") && !dashedValue.MatchString(word):
 			n := Length(f.FlagSet, args)
@@ -90,6 +112,9 @@ func (f *Set) ParseWords(args []string, rest int) (words []string, err error) {
 			}
 			args = args[n:]
 		case rest > 0 && len(words) == rest:
+			if i := slices.Index(args, "--"); i >= 0 {
+				f.Dashes = rest + i
+			}
 			return append(words, args...), nil
 		default:
 			words, args = append(words, word), args[1:]
@@ -119,6 +144,7 @@ func (f *Set) Inherit(other *Set) {
 	other.VisitAll(func(fl *flag.Flag) {
 		if f.Lookup(fl.Name) == nil {
 			f.Var(fl.Value, fl.Name, fl.Usage)
+			f.aliases[fl.Name] = other.aliases[fl.Name]
 			// Var takes the current value for the default, so the help would print a password.
 			f.Lookup(fl.Name).DefValue = fl.DefValue
 		}

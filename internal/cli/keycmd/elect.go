@@ -32,7 +32,6 @@ func Elect(f *flags.Set) session.Action {
 		if *listen {
 			return followLeader(ctx, s, c, v2key.Name(words[0]))
 		}
-		warnOfMissingWord(s.Console, f, words, "KEY", "VALUE")
 		l, err := c.Elect(ctx, words[0], words[1], time.Duration(ttl))
 		if err != nil {
 			return unreachable(err)

@@ -3,11 +3,9 @@ package keycmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"pando/client"
-	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/output"
@@ -44,7 +42,6 @@ func Lock(f *flags.Set) session.Action {
 			waiting, cancel = context.WithTimeoutCause(ctx, time.Duration(patience), errNotInTime)
 		}
 		defer cancel()
-		warnOfMissingWord(s.Console, f, words, "NAME")
 		l, err := c.Lock(waiting, words[0], client.LockOptions{TTL: time.Duration(ttl), Holders: *holders})
 		switch {
 		case errors.Is(err, errNotInTime):
@@ -68,16 +65,4 @@ func unreachable(err error) error {
 		return exit.With(statusNoServer, err)
 	}
 	return err
-}
-
-// warnOfMissingWord notices an unset variable, as in `lock $UNSET -- nice backup`. It only warns,
-// because a script may also put "--" before a name that could begin with a dash.
-func warnOfMissingWord(con *console.Console, f *flags.Set, words []string, wanted ...string) {
-	before := len(words) - f.WordsAfterDashes
-	switch {
-	case before < len(wanted):
-		con.Warn(fmt.Sprintf("%s is missing before --, so %q is used. Is a variable unset?", wanted[before], words[before]))
-	case words[0] == "":
-		con.Warn(wanted[0] + " is empty. Is a variable unset?")
-	}
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"pando/client"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/tlsvars"
@@ -106,11 +108,32 @@ func (s *Session) HintAtLoginOfV3(failed error) string {
 	if !ok || refused.Status != http.StatusUnauthorized {
 		return ""
 	}
-	hasLogin := cmp.Or(s.username, s.Variable("USERNAME"), s.userOfV3()) != ""
-	if hasLogin || s.Variable("USER") == "" {
+	if s.hasLogin() || s.Variable("USER") == "" {
 		return ""
 	}
 	return "note: ETCDCTL_USER counts only with --v3. This command logs in with ETCDCTL_USERNAME or --username"
+}
+
+// HintAtPasswordFile says where the password came from, after a refused login in either API.
+func (s *Session) HintAtPasswordFile(failed error) string {
+	switch {
+	case !isRefusedLogin(failed):
+		return ""
+	case s.passwordOrigin != "":
+		return "note: " + s.passwordOrigin
+	case !s.hasLogin() && s.Variable("PASSWORD_FILE") != "":
+		return "note: the password file " + s.Variable("PASSWORD_FILE") + " was not used, because no user is named"
+	}
+	return ""
+}
+
+// isRefusedLogin reports whether the lack of the right password may have caused an error.
+func isRefusedLogin(err error) bool {
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusUnauthorized {
+		return true
+	}
+	return errors.Is(err, rpctypes.ErrAuthFailed) || errors.Is(err, rpctypes.ErrUserEmpty) ||
+		strings.Contains(exit.Detail(err), "contains invalid UTF-8") // gRPC cannot send such a password
 }
 
 // AdviseOnFile names the setting that a file comes from. It may be a forgotten variable.

@@ -2,14 +2,13 @@ package session
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
-	"pando/client"
 	"pando/config"
 	"pando/internal/cli/console"
 	"pando/internal/cli/flags"
@@ -92,28 +91,13 @@ func (s *Session) Variable(name string) string {
 // NamesEndpoints reports whether a flag lists the endpoints.
 func (s *Session) NamesEndpoints() bool { return s.endpoints+s.endpoint+s.peers != "" }
 
-// NoteFlag records that a flag was given, and warns if its value is empty.
-func (s *Session) NoteFlag(fl *flag.Flag) {
-	s.Given[fl.Name] = true
-	s.warnIfEmpty(fl)
+// CheckFlags refuses a global flag that needs another setting, which a variable may give too.
+func (s *Session) CheckFlags() error {
+	if s.insecureDiscovery && !s.chooseCluster().isDomain {
+		return errors.New("--insecure-discovery has no effect without --discovery-srv")
+	}
+	return s.checkLogin()
 }
 
-// warnIfEmpty says what replaces an empty flag, which often comes from an unset shell variable.
-// Scripts may rely on such a flag, so it is not refused.
-func (s *Session) warnIfEmpty(fl *flag.Flag) {
-	value, ok := fl.Value.(flag.Getter)
-	if s.Etcdctl || !ok || value.Get() != "" || fl.DefValue != "" {
-		return
-	}
-	instead := "it is ignored"
-	switch fl.Name {
-	case "endpoints", "endpoint", "peers", "C", "discovery-srv", "D":
-		cluster := cmp.Or(s.chooseCluster().value, strings.Join(client.DefaultEndpoints, ","))
-		instead = "the command goes to " + console.WithoutPasswords(cluster)
-	case "swap-with-value", "with-value":
-		instead = "the key's value is not compared"
-	case "to":
-		instead = "the keys go to the directory that the file names"
-	}
-	s.Warn(fmt.Sprintf("--%s is empty, so %s", fl.Name, instead))
-}
+// NoteFlag records that a flag was given.
+func (s *Session) NoteFlag(fl *flag.Flag) { s.Given[fl.Name] = true }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -104,5 +105,13 @@ func (s *Session) AskPassword(prompt string) (string, error) {
 	if err == io.EOF && !s.Etcdctl {
 		err = errors.New("no password on standard input: pass it there, or run this in a terminal")
 	}
-	return strings.TrimRight(string(line), "\r\n"), err
+	if s.Etcdctl {
+		return strings.TrimRight(string(line), "\r\n"), err
+	}
+	// A file must give the same password here as in --password-file. In little-endian UTF-16, ReadLine
+	// has stopped in the middle of the line break.
+	if bytes.HasPrefix(line, []byte("\xff\xfe")) && len(line)%2 == 1 {
+		line = append(line, 0)
+	}
+	return decodePassword(line), err
 }

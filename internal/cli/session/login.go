@@ -2,9 +2,27 @@ package session
 
 import (
 	"cmp"
-	"os"
+	"errors"
 	"strings"
 )
+
+// checkLogin refuses the flags of a login that credentials would not use.
+func (s *Session) checkLogin() error {
+	if s.passwordFile == "" {
+		return nil
+	}
+	if !s.hasLogin() {
+		return errors.New("--password-file has no effect without --username")
+	}
+	if _, password, _ := strings.Cut(s.username, ":"); password != "" {
+		return errors.New("--username and --password-file both give a password. Give only one")
+	}
+	return nil
+}
+
+func (s *Session) hasLogin() bool {
+	return cmp.Or(s.username, s.Variable("USERNAME"), s.userOfV3()) != ""
+}
 
 // credentials are those of --username, or of USERNAME in the environment. Without a password there one is asked for.
 func (s *Session) credentials() (name, password string, err error) {
@@ -22,7 +40,7 @@ func (s *Session) credentials() (name, password string, err error) {
 		file = s.Variable("PASSWORD_FILE")
 	}
 	if file != "" {
-		password, err = readPassword(file)
+		password, err = s.readPassword(file)
 	} else if !complete {
 		password, err = s.AskPassword("Password: ")
 	}
@@ -48,12 +66,7 @@ func (s *Session) credentialsOfV3() (name, password string, err error) {
 		file = s.Variable("PASSWORD_FILE")
 	}
 	if file != "" {
-		password, err = readPassword(file)
+		password, err = s.readPassword(file)
 	}
 	return name, password, err
-}
-
-func readPassword(file string) (string, error) {
-	text, err := os.ReadFile(file)
-	return strings.TrimRight(string(text), "\r\n"), err
 }

@@ -35,6 +35,8 @@ type Session struct {
 	local        localSearch
 	doubted      atomic.Bool // the outcome of one of the command's writes is unknown
 	foundNothing bool        // the directory that the command read was empty
+
+	passwordOrigin string // describes the password file that was read, for a refused login
 }
 
 // New returns a session whose flags are still to be defined and parsed.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,8 +46,10 @@ func (t *turn) load(patience time.Duration, servers []*server.Server, workload s
 
 // loadAt runs the generator on an endpoint, of which processes (ids with commas between them) are the servers.
 func (t *turn) loadAt(patience time.Duration, endpoint, pids, workload string, flags ...string) load {
-	args := append([]string{"bench", workload, "--json", "--endpoints", endpoint, "--pid", pids,
-		"--value-size", fmt.Sprint(valueSize)}, flags...)
+	args := append([]string{"bench", workload, "--json", "--endpoints", endpoint, "--pid", pids}, flags...)
+	if !slices.Contains(flags, "--value-size") {
+		args = append(args, "--value-size", fmt.Sprint(valueSize))
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, t.bench.Generator, args...)
