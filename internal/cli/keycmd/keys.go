@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
@@ -20,14 +21,27 @@ import (
 	"pando/internal/endpoint/v2key"
 )
 
+// The limits of a value on standard input keep an endless input from using up the memory.
+const (
+	maxInputV2 = 12 << 20 // no setting of Pando or etcd admits so much
+	maxInputV3 = 32 << 20 // Pando stops at 10 MiB, but etcd only warns of a higher --max-request-bytes
+)
+
 // readValue is the word behind the key or, without one, what is on standard input, to its last byte.
 func readValue(s *session.Session, words []string) (string, error) {
 	if len(words) > 1 {
 		return words[1], nil
 	}
-	text, err := session.AwaitInput(s, func() ([]byte, error) { return io.ReadAll(s.In) })
+	limit := maxInputV2
+	if s.V3 {
+		limit = maxInputV3
+	}
+	text, err := session.AwaitInput(s, func() ([]byte, error) { return io.ReadAll(io.LimitReader(s.In, int64(limit)+1)) })
 	if err != nil {
 		return "", err
+	}
+	if len(text) > limit {
+		return "", exit.Failed(fmt.Errorf("standard input is too large for a value: the limit is %d MiB", limit>>20))
 	}
 	if len(text) == 0 {
 		return "", exit.Usage("Error:  value required")
@@ -175,12 +189,31 @@ func Updatedir(f *flags.Set) session.Action { return writeDir(f, client.Present)
 func writeDir(f *flags.Set, exist client.Exist) session.Action {
 	ttl := f.TTL()
 	return session.OnKey(nil, func(ctx context.Context, s *session.Session, space keyspace.Space, key string) error {
+		if exist == client.Present && !s.Etcdctl {
+			if err := requireDir(ctx, s, space, key); err != nil {
+				return err
+			}
+		}
 		r, err := space.Set(ctx, key, "", client.SetOptions{Dir: true, Exist: exist, TTL: time.Duration(*ttl)})
 		if err != nil {
 			return err
 		}
 		return printDir(s.Console, r)
 	})
+}
+
+// requireDir refuses a key, whose value the update of a directory would erase. It asks with a swap
+// that cannot succeed, because a read needs another right and lists the whole directory.
+func requireDir(ctx context.Context, s *session.Session, space keyspace.Space, key string) error {
+	_, err := space.Set(ctx, key, "", client.SetOptions{PrevIndex: math.MaxInt64})
+	switch {
+	case client.IsCode(err, client.CodeNotFile):
+		return nil
+	case client.IsCode(err, client.CodeTestFailed):
+		return fmt.Errorf("%s is a key, not a directory. To change its TTL, use `pando update --ttl` with its value",
+			s.FormatKey(key))
+	}
+	return err
 }
 
 // Rm removes a key or a directory.
