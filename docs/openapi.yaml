@@ -86,7 +86,7 @@ paths:
           schema: {type: boolean}
         - name: hidden
           in: query
-          description: Also list names that begin with an underscore.
+          description: Also list or watch names that begin with an underscore.
           schema: {type: boolean}
         - name: tag
           in: query

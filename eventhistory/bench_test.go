@@ -66,7 +66,7 @@ func BenchmarkParkedWatcher(b *testing.B) {
 			b.ReportAllocs()
 			b.ResetTimer() // the collection is not what a watch takes
 			for i := range watchers {
-				watchers[i], _ = hub.Watch([]Target{{path(i), false}}, false, 0, nil)
+				watchers[i], _ = hub.Watch([]Target{{Path: path(i), Recursive: false}}, false, 0, nil)
 			}
 			b.StopTimer()
 			b.ReportMetric(float64(liveHeap()-before)/float64(b.N), "B/watcher")

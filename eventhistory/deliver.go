@@ -45,6 +45,7 @@ func (h *Hub) deliver(s *slot) {
 		if above := len(key) - len(rest); hidden < above {
 			h.handAll(&p.recursive, s.event)
 		}
+		h.handAll(&p.withHidden, s.event)
 		var name string
 		name, rest = element(rest)
 		p = p.child(name)
@@ -59,6 +60,7 @@ func (h *Hub) handPoint(p *point, e *Event) {
 	if p != nil {
 		h.handAll(&p.plain, e)
 		h.handAll(&p.recursive, e)
+		h.handAll(&p.withHidden, e)
 	}
 }
 
@@ -153,11 +155,11 @@ func (s *slot) matches(w *Watcher) bool {
 	if s.event.Index() <= w.accepted {
 		rule = s.matchesPast
 	}
-	if rule(w.path, w.recursive) {
+	if rule(&w.place) {
 		return true
 	}
 	for i := range w.others {
-		if rule(w.others[i].path, w.others[i].recursive) {
+		if rule(&w.others[i]) {
 			return true
 		}
 	}
@@ -182,10 +184,13 @@ func (h *Hub) unpark(w *Watcher) {
 }
 
 func (p *place) list() *list {
-	if p.recursive {
-		return &p.point.recursive
+	switch {
+	case !p.recursive:
+		return &p.point.plain
+	case p.hidden:
+		return &p.point.withHidden
 	}
-	return &p.point.plain
+	return &p.point.recursive
 }
 
 // each calls visit for all places of a watcher.
@@ -233,7 +238,7 @@ func (h *Hub) end(w *Watcher, reason error) {
 // eachParked calls visit for every watcher that waits, once for each of its places.
 func (h *Hub) eachParked(visit func(*Watcher)) {
 	h.root.each(func(p *point) {
-		for _, l := range []*list{&p.plain, &p.recursive} {
+		for _, l := range []*list{&p.plain, &p.recursive, &p.withHidden} {
 			for p := l.head; p != nil; {
 				next := p.next
 				visit(p.watcher)

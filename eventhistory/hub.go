@@ -131,14 +131,14 @@ func (h *Hub) shrink(bytes int64) {
 // quick, and calls nothing of the hub. A watcher without one is for Next.
 func (h *Hub) Watch(targets []Target, stream bool, waitIndex uint64, wake func()) (*Watcher, error) {
 	w := &Watcher{hub: h, stream: stream, from: waitIndex, wake: wake}
-	w.place = place{path: targets[0].Path, recursive: targets[0].Recursive, watcher: w}
+	w.place = placeOf(targets[0], w)
 	if len(targets) > 1 {
 		w.others = make([]place, 0, len(targets)-1)
 		seen := map[Target]bool{targets[0]: true}
 		for _, t := range targets[1:] {
 			if !seen[t] { // twice in one list, it could not be taken off it
 				seen[t] = true
-				w.others = append(w.others, place{path: t.Path, recursive: t.Recursive, watcher: w})
+				w.others = append(w.others, placeOf(t, w))
 			}
 		}
 	}

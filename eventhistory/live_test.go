@@ -159,12 +159,12 @@ func TestARemovalOfDeepDirectoriesCostsWhatIsWatched(t *testing.T) {
 	const depth = 4000
 	h := New(10)
 	deepest := "/d" + strings.Repeat("/a", depth)
-	plain, err := h.Watch([]Target{{deepest, false}}, false, 0, nil)
+	plain, err := h.Watch([]Target{{Path: deepest, Recursive: false}}, false, 0, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer plain.Close()
-	other, err := h.Watch([]Target{{"/d/b" + deepest, true}}, true, 0, nil)
+	other, err := h.Watch([]Target{{Path: "/d/b" + deepest, Recursive: true}}, true, 0, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

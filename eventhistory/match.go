@@ -24,27 +24,30 @@ func hiddenBelow(key, dir string) bool {
 // matchesLive tells whether a watcher that was registered before the event gets it: docs/dev/spec/keys.md,
 // section 15.2. The slot knows which watched paths the event removed. What the tree of watched paths finds for
 // Notify has to agree.
-func (s *slot) matchesLive(path string, recursive bool) bool {
+func (s *slot) matchesLive(p *place) bool {
 	e := s.event
 	if e.Refresh {
 		return false
 	}
 	key := e.Node.Key
-	if key == path || recursive && below(key, path) && !hiddenBelow(key, path) {
+	if key == p.path {
 		return true
 	}
-	_, removed := slices.BinarySearch(s.removed, path)
+	if p.recursive && below(key, p.path) {
+		return p.hidden || !hiddenBelow(key, p.path)
+	}
+	_, removed := slices.BinarySearch(s.removed, p.path)
 	return removed
 }
 
 // matchesPast tells whether a watcher that asks for the past gets the event: docs/dev/spec/keys.md, section 15.3.
 // Hidden keys count here. Which nodes a removed directory had is not known any more, so everything below it
 // counts; siblings whose name merely starts like the directory's, which the reference tells as well, do not.
-func (s *slot) matchesPast(path string, recursive bool) bool {
+func (s *slot) matchesPast(p *place) bool {
 	e := s.event
 	if e.Refresh {
 		return false
 	}
 	key := e.Node.Key
-	return key == path || recursive && below(key, path) || e.removesDirectory() && below(path, key)
+	return key == p.path || (p.recursive && below(key, p.path)) || (e.removesDirectory() && below(p.path, key))
 }

@@ -217,7 +217,7 @@ func (w *modelWatch) offer(c Change, rules func(Change, *place) bool) {
 func liveRules(c Change, w *place) bool {
 	key := c.Event.Node.Key
 	return key == w.path ||
-		w.recursive && below(key, w.path) && !hiddenBelow(key, w.path) ||
+		w.recursive && below(key, w.path) && (w.hidden || !hiddenBelow(key, w.path)) ||
 		c.Removed != nil && below(w.path, key) && existed(c.Removed, key, w.path)
 }
 
@@ -230,7 +230,7 @@ func (m *model) watch() {
 	from := uint64(0)
 	targets := make([]Target, 1+max(0, m.rng.IntN(6)-2)) // most have one
 	for i := range targets {
-		targets[i] = Target{modelPaths[m.rng.IntN(len(modelPaths))], m.rng.IntN(2) == 0}
+		targets[i] = Target{modelPaths[m.rng.IntN(len(modelPaths))], m.rng.IntN(2) == 0, m.rng.IntN(4) == 0}
 	}
 	if m.rng.IntN(2) == 0 {
 		from = uint64(max(0, int(m.published)+3-m.rng.IntN(2*m.capacity+4)))

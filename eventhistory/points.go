@@ -14,8 +14,8 @@ type point struct {
 	// The first child has a place of its own, so that long paths which nobody shares do without maps.
 	first *point
 	more  map[string]*point
-	// plain and recursive are the parked watchers of this path.
-	plain, recursive list
+	// The parked watchers of this path. Those in withHidden are recursive, and get hidden keys too.
+	plain, recursive, withHidden list
 	// watchers counts all who are registered here, streams that are not parked included.
 	watchers int
 }

@@ -77,7 +77,7 @@ func TestBatchLargerThanTheWindow(t *testing.T) {
 	once, stream := b.watch("/k", false, false, 0), b.watch("/", true, true, 0)
 	b.batch(10)
 	b.set("/a", "/b", "/c", "/d", "/e")
-	if _, err := b.hub.Watch([]Target{{"/k", false}}, true, 11, nil); err == nil {
+	if _, err := b.hub.Watch([]Target{{Path: "/k", Recursive: false}}, true, 11, nil); err == nil {
 		t.Error("a watch starts before the window")
 	}
 	b.wants(once, 1)
@@ -216,7 +216,7 @@ func TestStop(t *testing.T) {
 			t.Errorf("%v, want ErrStopped", err)
 		}
 	}
-	if _, err := b.hub.Watch([]Target{{"/k", false}}, false, 0, nil); !errors.Is(err, ErrStopped) {
+	if _, err := b.hub.Watch([]Target{{Path: "/k", Recursive: false}}, false, 0, nil); !errors.Is(err, ErrStopped) {
 		t.Errorf("a new watch: %v", err)
 	}
 }

@@ -10,15 +10,22 @@ import (
 type Target struct {
 	Path      string
 	Recursive bool
+	// Hidden makes a recursive watch get the live events of hidden keys too.
+	Hidden bool
 }
 
 // place is a target of a watcher in the tree of watched paths. But for the target it belongs to the hub's mutex.
 type place struct {
 	path       string
 	recursive  bool
+	hidden     bool
 	watcher    *Watcher
 	point      *point // where the watcher is registered; nil when it no longer is
 	prev, next *place // in one of the point's lists, while the watcher is parked
+}
+
+func placeOf(t Target, w *Watcher) place {
+	return place{path: t.Path, recursive: t.Recursive, hidden: t.Hidden, watcher: w}
 }
 
 // Watcher is one client's wait for events. One goroutine uses it; it has to be closed.

@@ -67,6 +67,9 @@ func (q *request) watch(allowed *permit) error {
 	if len(targets) == 0 {
 		targets = []eventhistory.Target{{Path: c.Path, Recursive: c.Recursive}}
 	}
+	for i := range targets {
+		targets[i].Hidden = a.hidden
+	}
 	cost, err := q.gate.Budget.OpenWatch(pathMemory(targets) + allowed.memory())
 	if err != nil {
 		return wire.OverBudget(w, budget.ErrWatchers, causeTooManyWatchers)
@@ -178,7 +181,7 @@ func (wr *watchResponse) close() {
 
 // pointMemory is how many bytes package eventhistory takes for each element of a watched path that
 // no other watch shares.
-const pointMemory = 80
+const pointMemory = 96
 
 // pathMemory is how many bytes the paths of a watch take.
 func pathMemory(targets []eventhistory.Target) (memory int) {
