@@ -23,7 +23,7 @@ func Example() {
 	}
 	config.Node.Walk(func(n *client.Node) { fmt.Println(n.Key, n.Value) })
 	// Goes on over restarts of the servers, and whatever was missed meanwhile.
-	err = c.Follow(ctx, "/config", client.FollowOptions{Recursive: true, After: config.Index}, func(event *client.Response) error {
+	err = c.Follow(ctx, "/config", client.FollowOptions{Recursive: true, Known: config}, func(event *client.Response) error {
 		fmt.Println(event.Action, event.Node.Key, event.Node.Value)
 		return nil
 	})

@@ -1,16 +1,19 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
-	"maps"
 	"math/rand/v2"
+	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"pando/internal/endpoint/identity"
+	"pando/internal/endpoint/v2key"
 	"pando/internal/wait"
 )
 
@@ -28,6 +31,9 @@ type FollowOptions struct {
 	// Skipped, if any, is told the reason whenever Follow cannot get the next events, and compares the
 	// keys instead. Values that a key had in between are not told then.
 	Skipped func(why string)
+	// Listed, if any, is called whenever Follow has learnt which keys there are: at its start, and
+	// after it has skipped events. A caller that reads the keys from then on misses no change.
+	Listed func()
 }
 
 const (
@@ -36,28 +42,24 @@ const (
 )
 
 // Follow calls tell for each event of a key, until ctx ends, tell fails, or the server refuses for good: a
-// permission is missing, say. It survives restarts, elections and a history that has moved on. In the last
-// case it reads the keys again, and tells what has changed since the last event: as "set" what is new or
-// has another value, as "delete" what is gone. What did not change is not told.
+// permission is missing, say. It survives restarts, elections, a restore and a history that has moved on.
+// In the last two cases it reads the keys again, and tells what has changed since the last event: as "set"
+// what is new or has another value, as "delete" what is gone. What did not change is not told.
 //
 // For that it remembers the names of all keys that it follows, and a number for each value.
 func (c *Client) Follow(ctx context.Context, key string, o FollowOptions, tell func(*Response) error) error {
-	f := follower{client: c, key: key, o: o, tell: tell, known: map[string]state{}, seed: maphash.MakeSeed()}
+	f := follower{client: c, key: key, o: o, tell: tell}
 	f.watcher = c.Watch(key, WatchOptions{Recursive: o.Recursive, After: o.After})
+	f.watcher.admit = f.admit
 	if err := f.retry(ctx, f.begin); err != nil {
 		return err
 	}
+	f.sayListed()
 	for {
 		if err := f.retry(ctx, f.next); err != nil {
 			return err
 		}
 	}
-}
-
-// state is what is remembered of a key.
-type state struct {
-	dir   bool
-	value uint64 // a hash
 }
 
 type follower struct {
@@ -66,11 +68,12 @@ type follower struct {
 	o       FollowOptions
 	tell    func(*Response) error
 	watcher *Watcher
-	known   map[string]state
-	seed    maphash.Seed
+	known   *known // the root
 	// lost is the time of the first failure since the cluster last answered, or zero. After a
 	// failure, a different cluster may answer.
-	lost time.Time
+	lost    time.Time
+	cluster string // the ID of the cluster that is followed; "": not known
+	index   uint64 // of the latest poll
 }
 
 // toldError is an error of the caller's own: nothing is tried again after it.
@@ -109,42 +112,39 @@ func (f *follower) retry(ctx context.Context, step func(context.Context) error) 
 // begin learns which keys there are.
 func (f *follower) begin(ctx context.Context) error {
 	if k := f.o.Known; k != nil {
-		f.known = f.listed(k.Node).states(f.seed)
+		f.known = knownOf(f.listed(k.Node))
 		f.watcher.next = k.Index + 1
 		f.o.Known = nil // it may be large
 		return nil
 	}
-	found, index, err := f.read(ctx, f.o.Recursive)
+	now, err := f.read(ctx, f.o.Recursive)
 	if err != nil {
 		return err
 	}
-	f.known = found.states(f.seed)
 	if f.o.After == 0 {
-		f.watcher.next = index + 1
-		return nil
+		f.watcher.next = now.index + 1
+	} else { // later changes are told by events or, if the history does not reach back, by catchUp
+		now.nodes = slices.DeleteFunc(now.nodes, func(n *Node) bool { return n.ModifiedIndex > f.o.After })
 	}
-	// What has changed since then is told, by events or, if the history does not reach back, by catchUp.
-	for _, n := range found {
-		if n.ModifiedIndex > f.o.After {
-			delete(f.known, n.Key)
-		}
-	}
+	f.known, f.cluster = knownOf(now.nodes), now.cluster
 	return nil
 }
 
 // next tells one event, or what was missed.
 func (f *follower) next(ctx context.Context) error {
 	if !f.lost.IsZero() {
-		if err := f.checkIndex(ctx); err != nil {
+		if err := f.checkCluster(ctx); err != nil {
 			return err
 		}
 		f.lost = time.Time{}
 	}
 	event, err := f.watcher.Next(ctx)
-	if IsCode(err, CodeCleared) {
+	switch {
+	case errors.Is(err, errOtherState):
+		return f.checkCluster(ctx)
+	case IsCode(err, CodeCleared):
 		return f.catchUp(ctx, "the watch has fallen behind the server's history, whose size --event-history sets")
-	}
-	if err != nil {
+	case err != nil:
 		return err
 	}
 	f.remember(event)
@@ -158,49 +158,84 @@ func (f *follower) say(event *Response) error {
 	return nil
 }
 
-// checkIndex finds out whether the cluster that is back has an older state than the one that was lost, as
-// after a restore. A watch would wait there until its index has come again.
-func (f *follower) checkIndex(ctx context.Context) error {
-	_, index, err := f.read(ctx, false)
+func (f *follower) sayListed() {
+	if f.o.Listed != nil {
+		f.o.Listed()
+	}
+}
+
+// errOtherState ends a poll at a server that may not continue the events so far.
+var errOtherState = errors.New("client: the server has another cluster ID or a lower index")
+
+// admit checks the header of each poll, because a cluster can be restored between two polls without
+// any request failing.
+func (f *follower) admit(h http.Header) error {
+	index, err := strconv.ParseUint(h.Get("X-Etcd-Index"), 10, 64)
 	if err != nil {
-		return err
+		return nil // a gateway's own response says nothing about the cluster
 	}
-	if index+1 < f.watcher.next {
-		return f.catchUp(ctx, "the cluster was restored or replaced")
+	cluster := h.Get(identity.ClusterHeader)
+	if f.isOtherCluster(cluster) || index < f.index {
+		return errOtherState
 	}
+	f.cluster, f.index = cmp.Or(cluster, f.cluster), index
 	return nil
 }
 
-// listing is what a read has found, parents before their children.
-type listing []*Node
+func (f *follower) isOtherCluster(id string) bool {
+	return id != "" && f.cluster != "" && id != f.cluster
+}
 
-func (l listing) states(seed maphash.Seed) map[string]state {
-	all := make(map[string]state, len(l))
-	for _, n := range l {
-		all[n.Key] = stateOf(seed, n)
+// checkCluster catches up if the cluster has a new ID or an older state, as after a restore. A watch
+// would not report the lost changes there. A member that only lags behind passes this check.
+func (f *follower) checkCluster(ctx context.Context) error {
+	now, err := f.read(ctx, false)
+	if err != nil {
+		return err
 	}
-	return all
+	if f.isOtherCluster(now.cluster) || now.index+1 < f.watcher.next {
+		return f.catchUp(ctx, "the cluster was restored or replaced")
+	}
+	f.index = 0
+	return nil
 }
 
-func stateOf(seed maphash.Seed, n *Node) state {
-	return state{dir: n.Dir, value: maphash.String(seed, n.Value)}
+// listing is what a read has found.
+type listing struct {
+	nodes   []*Node // parents before their children
+	index   uint64
+	cluster string
 }
 
-// read returns everything that is followed, and the index at which it was so. A key that does not exist is
-// an empty listing. A caller that needs only the index leaves recursive off.
-func (f *follower) read(ctx context.Context, recursive bool) (listing, uint64, error) {
-	r, err := f.client.Get(ctx, f.key, GetOptions{Recursive: recursive, Quorum: true})
+func knownOf(nodes []*Node) *known {
+	root := newKnownDir()
+	for _, n := range nodes {
+		root.add(n)
+	}
+	return root
+}
+
+// read returns everything that is followed. A key that does not exist is a listing without nodes. A
+// caller that needs no nodes leaves recursive off.
+func (f *follower) read(ctx context.Context, recursive bool) (listing, error) {
+	query := GetOptions{Recursive: recursive, Quorum: true}.query()
+	resp, err := f.client.do(ctx, request{method: http.MethodGet, path: keyPath(f.key), query: query})
+	if err != nil {
+		return listing{}, err
+	}
+	cluster := resp.Header.Get(identity.ClusterHeader)
+	r, err := readResponse(resp)
 	if refused, ok := errors.AsType[*Error](err); ok && isMissing(err) {
-		return nil, refused.Index, nil
+		return listing{index: refused.Index, cluster: cluster}, nil
 	}
 	if err != nil {
-		return nil, 0, err
+		return listing{}, err
 	}
-	return f.listed(r.Node), r.Index, nil
+	return listing{f.listed(r.Node), r.Index, cluster}, nil
 }
 
 // listed is what is followed of a tree.
-func (f *follower) listed(root *Node) (found listing) {
+func (f *follower) listed(root *Node) (found []*Node) {
 	root.Walk(func(n *Node) {
 		if f.o.Recursive || n == root {
 			found = append(found, n)
@@ -211,59 +246,46 @@ func (f *follower) listed(root *Node) (found listing) {
 
 // catchUp tells the difference between what is remembered and what is there, and goes on from there.
 func (f *follower) catchUp(ctx context.Context, why string) error {
-	found, index, err := f.read(ctx, f.o.Recursive)
+	now, err := f.read(ctx, f.o.Recursive)
 	if err != nil {
 		return err
 	}
 	if f.o.Skipped != nil {
 		f.o.Skipped(fmt.Sprintf("events after index %d were skipped: %s", f.watcher.next-1, why))
 	}
-	now := found.states(f.seed)
-	var gone []string
-	for key, was := range f.known {
-		if is, there := now[key]; !there || is.dir != was.dir {
-			gone = append(gone, key)
-		}
-	}
-	slices.SortFunc(gone, func(a, b string) int { return strings.Compare(b, a) }) // what is in a directory goes first
-	for _, key := range gone {
-		was := f.known[key]
-		delete(f.known, key)
-		event := &Response{
-			Action: "delete", Index: index,
-			Node:     &Node{Key: key, Dir: was.dir, ModifiedIndex: index},
-			PrevNode: &Node{Key: key, Dir: was.dir},
-		}
-		if err := f.say(event); err != nil {
+	before, key := f.known, v2key.Name(f.key)
+	f.known, f.cluster, f.index, f.watcher.next = knownOf(now.nodes), now.cluster, 0, now.index+1
+	gone := before.find(key).appendGone(nil, key, f.known.find(key))
+	slices.SortFunc(gone, func(a, b *Node) int { return strings.Compare(b.Key, a.Key) }) // contents go first
+	for _, was := range gone {
+		n := &Node{Key: was.Key, Dir: was.Dir, ModifiedIndex: now.index}
+		if err := f.say(&Response{Action: "delete", Node: n, PrevNode: was, Index: now.index}); err != nil {
 			return err
 		}
 	}
-	for _, n := range found {
-		if was, there := f.known[n.Key]; there && was == now[n.Key] {
+	for _, n := range now.nodes {
+		if before.has(n) {
 			continue
 		}
-		f.known[n.Key] = now[n.Key]
-		told := *n
-		told.Nodes = nil
-		if err := f.say(&Response{Action: "set", Node: &told, Index: index}); err != nil {
+		n.Nodes = nil
+		if err := f.say(&Response{Action: "set", Node: n, Index: now.index}); err != nil {
 			return err
 		}
 	}
-	f.watcher.next = index + 1
+	f.sayListed()
 	return nil
 }
 
-// remember keeps known in step with what is told.
+// remember keeps known in step with what is told. It leaves out a key that no listing would have,
+// or catchUp would take that key for deleted.
 func (f *follower) remember(event *Response) {
-	n := event.Node
+	if f.watcher.ignores(event.Node.Key) {
+		return
+	}
 	switch event.Action {
 	case "delete", "expire", "compareAndDelete":
-		delete(f.known, n.Key)
-		if n.Dir {
-			below := strings.TrimSuffix(n.Key, "/") + "/"
-			maps.DeleteFunc(f.known, func(key string, _ state) bool { return strings.HasPrefix(key, below) })
-		}
+		f.known.remove(event.Node.Key)
 	default:
-		f.known[n.Key] = stateOf(f.seed, n)
+		f.known.add(event.Node)
 	}
 }

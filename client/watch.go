@@ -32,6 +32,8 @@ type Watcher struct {
 	key       string
 	recursive bool
 	next      uint64 // the index that the next event has at least; 0: whatever comes next
+	// admit, if any, sees the header of each poll. Its error ends the poll.
+	admit func(http.Header) error
 }
 
 // Watch makes a Watcher. The server hears of it with the first call of Next.
@@ -103,6 +105,12 @@ func (w *Watcher) poll(ctx context.Context, needsLeader bool) (*Response, error)
 	resp, err := w.client.do(ctx, ask)
 	if err != nil {
 		return nil, err
+	}
+	if w.admit != nil {
+		if err := w.admit(resp.Header); err != nil {
+			_ = resp.Close()
+			return nil, err
+		}
 	}
 	prober.taken.Store(resp)
 	r, err := w.read(resp)

@@ -105,6 +105,7 @@ func (f *follower) attempt(ctx context.Context) error {
 			return err
 		}
 		f.listed = true
+		f.sayListed()
 	}
 	compacted, err := f.stream(ctx, s)
 	if compacted == 0 {
@@ -317,5 +318,12 @@ func (f *follower) gap(ctx context.Context, now *reader, since int64, why string
 		}
 	}
 	f.next, f.told, f.latest, f.cluster = revision+1, 0, revision, now.cluster
+	f.sayListed()
 	return nil
+}
+
+func (f *follower) sayListed() {
+	if f.o.Listed != nil {
+		f.o.Listed()
+	}
 }
