@@ -4,27 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"slices"
-	"strconv"
-	"strings"
-	"sync"
 
 	"pando/client"
 	"pando/internal/cli/console"
-	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
-	"pando/internal/wait"
 )
 
 // watchFlags are those of both commands that wait.
 type watchFlags struct {
 	recursive bool
 	after     uint64
-	once      bool // only one change is wanted, and none is made up after a gap
+	once      bool   // only one change is wanted, and none is made up after a gap
+	listed    func() // as in client.FollowOptions
 }
 
 func (w *watchFlags) define(f *flags.Set) {
@@ -42,8 +35,7 @@ func Watch(f *flags.Set) session.Action {
 	return session.OnKey(&w.recursive, func(ctx context.Context, s *session.Session, space keyspace.Space, key string) error {
 		w.once = !*forever
 		err := follow(ctx, s, space, key, w, func(r *client.Response) error {
-			// The keys in a directory go without events of their own. etcd's client is silent about it.
-			if r.Node.Dir && (s.Etcdctl || !keyspace.IsRemoval(r)) {
+			if r = changeOfKeys(s.Console, r); r == nil {
 				return nil
 			}
 			onlyJSON := s.JSON() && !s.Etcdctl
@@ -73,7 +65,7 @@ func follow(ctx context.Context, s *session.Session, space keyspace.Space, key s
 	tell func(*client.Response) error) error {
 	last := ""
 	o := client.FollowOptions{
-		Recursive: w.recursive, After: w.after,
+		Recursive: w.recursive, After: w.after, Listed: w.listed,
 		Trouble: func(err error) {
 			if text := s.Describe(err); text != last {
 				fmt.Fprintln(s.Err, "trying again:", text)
@@ -88,70 +80,20 @@ func follow(ctx context.Context, s *session.Session, space keyspace.Space, key s
 	})
 }
 
-// maxCommands is how many commands of exec-watch run at the same time; further changes wait.
-const maxCommands = 64
-
-// ExecWatch runs a program for each change of a key.
-func ExecWatch(f *flags.Set) session.Action {
-	var w watchFlags
-	w.define(f)
-	serial := f.Bool("serial", false, "Run one command at a time, in the order of the changes.")
-	return func(ctx context.Context, s *session.Session, words []string) error {
-		if len(words) < 2 {
-			return exit.Usage("Error:  key and command to exec required")
-		}
-		if _, err := exec.LookPath(words[1]); err != nil {
-			return exit.Usage("Error:  " + err.Error())
-		}
-		atOnce := maxCommands
-		if *serial {
-			atOnce = 1
-		}
-		return session.OnKey(&w.recursive, func(ctx context.Context, s *session.Session, space keyspace.Space, key string) error {
-			slots := make(chan struct{}, atOnce)
-			var running sync.WaitGroup
-			defer running.Wait()
-			return follow(ctx, s, space, key, w, func(r *client.Response) error {
-				if r.Node.Dir {
-					fmt.Fprintf(s.Err, "Ignored dir %s change\n", r.Node.Key)
-					return nil
-				}
-				if !wait.Send(ctx, slots, struct{}{}) {
-					return context.Cause(ctx)
-				}
-				running.Go(func() {
-					defer func() { <-slots }()
-					execute(s.Console, words[1:], r)
-				})
-				return nil
-			})
-		})(ctx, s, words)
+// changeOfKeys returns the event to report for an event, or nil if the event changes no key. The keys
+// in a removed directory have no events of their own, nor has a key that a directory replaces. etcd's
+// client is silent about both.
+func changeOfKeys(con *console.Console, r *client.Response) *client.Response {
+	switch {
+	case !r.Node.Dir:
+		return r
+	case con.Etcdctl:
+		return nil
+	case keyspace.IsRemoval(r):
+		return r
+	case r.PrevNode == nil || r.PrevNode.Dir:
+		return nil
 	}
-}
-
-// maxVariable is Linux's limit for an entry of the environment.
-const maxVariable = 128 << 10
-
-// execute runs a command that finds the change in its environment.
-func execute(con *console.Console, words []string, r *client.Response) {
-	cmd := exec.Command(words[0], words[1:]...)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	cmd.Env = append(os.Environ(),
-		"ETCD_WATCH_ACTION="+r.Action,
-		"ETCD_WATCH_MODIFIED_INDEX="+strconv.FormatUint(r.Node.ModifiedIndex, 10),
-	)
-	for _, v := range []struct{ name, value string }{{"ETCD_WATCH_KEY", r.Node.Key}, {"ETCD_WATCH_VALUE", r.Node.Value}} {
-		entry := v.name + "=" + v.value
-		if con.Etcdctl || (len(entry) < maxVariable && !strings.Contains(entry, "\x00")) {
-			cmd.Env = append(cmd.Env, entry)
-			continue
-		}
-		cmd.Env = slices.DeleteFunc(cmd.Env, func(inherited string) bool { return strings.HasPrefix(inherited, v.name+"=") })
-		con.Warn(fmt.Sprintf("%s: the command runs without %s, which cannot hold 128 KiB or a NUL byte",
-			keyspace.Printable(r.Node.Key), v.name))
-	}
-	var ended *exec.ExitError
-	if err := cmd.Run(); err != nil && !errors.As(err, &ended) {
-		fmt.Fprintln(con.Err, err)
-	}
+	gone := &client.Node{Key: r.Node.Key, CreatedIndex: r.PrevNode.CreatedIndex, ModifiedIndex: r.Node.ModifiedIndex}
+	return &client.Response{Action: "delete", Node: gone, PrevNode: r.PrevNode, Index: r.Index}
 }

@@ -1,0 +1,200 @@
+package keycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"pando/client"
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/session"
+	"pando/internal/wait"
+)
+
+const (
+	// maxCommands is how many commands of exec-watch run at the same time; further changes wait.
+	maxCommands = 64
+	// shortRun is how long a command is waited for: by the next command for its key, and by an
+	// exec-watch that ends.
+	shortRun = 5 * time.Second
+	// After a failure, --sync pauses for firstRetry, and then for twice as long each time.
+	firstRetry, lastRetry = time.Second, 30 * time.Second
+)
+
+// ExecWatch runs a program for each change of a key.
+func ExecWatch(f *flags.Set) session.Action {
+	var w watchFlags
+	w.define(f)
+	serial := f.Bool("serial", false, "Run one command at a time, in the order of the changes.")
+	syncs := f.Bool("sync", false, "Run the command at the start, once for all changes that arrive meanwhile, and again after a failure.")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if len(words) < 2 {
+			return exit.Usage("Error:  key and command to exec required")
+		}
+		if *syncs && (*serial || w.after > 0) {
+			return exit.Usage("Error:  --sync does not run the command for each change, so omit --serial and --after-index")
+		}
+		if _, err := exec.LookPath(words[1]); err != nil {
+			return exit.Usage("Error:  " + err.Error())
+		}
+		return session.OnKey(&w.recursive, func(ctx context.Context, s *session.Session, space keyspace.Space, key string) error {
+			r := &runner{con: s.Console, words: words[1:], slots: make(chan struct{}, maxCommands)}
+			if *serial {
+				r.slots = make(chan struct{}, 1)
+			}
+			defer r.awaitShortRuns()
+			ctx, stop := context.WithCancel(ctx)
+			defer stop()
+			if !*syncs {
+				return follow(ctx, s, space, key, w, func(event *client.Response) error { return r.start(ctx, event) })
+			}
+			due := make(chan struct{}, 1)
+			r.running.Go(func() { r.keepInSync(ctx, due) })
+			w.listed = func() { wait.Signal(due) } // an earlier run could miss a change
+			return follow(ctx, s, space, key, w, func(*client.Response) error { wait.Signal(due); return nil })
+		})(ctx, s, words)
+	}
+}
+
+// runner runs the commands of exec-watch. The goroutine that watches owns it.
+type runner struct {
+	con     *console.Console
+	words   []string
+	slots   chan struct{} // has an element for each run that has not ended
+	recent  []run         // includes all runs that have not settled
+	running sync.WaitGroup
+}
+
+// run is the command for one change.
+type run struct {
+	key     string
+	settled chan struct{} // closed when the command has ended, or has run for shortRun
+}
+
+// awaitShortRuns leaves longer commands running, so that exec-watch can exit and say why.
+func (r *runner) awaitShortRuns() {
+	if !wait.AtMost(shortRun, r.running.Wait) {
+		r.con.Warn("exec-watch ends, and leaves its commands running")
+	}
+}
+
+// keepInSync runs the command whenever it is due, and repeats a failed run, until ctx ends.
+func (r *runner) keepInSync(ctx context.Context, due <-chan struct{}) {
+	var retry <-chan time.Time
+	pause := firstRetry
+	for {
+		select {
+		case <-ctx.Done():
+		case <-due:
+		case <-retry:
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		err := r.command().Run()
+		if err == nil || ctx.Err() != nil {
+			retry, pause = nil, firstRetry
+			continue
+		}
+		fmt.Fprintf(r.con.Err, "the command has failed (%v), and runs again in %s\n", err, pause)
+		retry, pause = time.After(pause), min(2*pause, lastRetry)
+	}
+}
+
+// start begins the run for an event, as soon as a slot is free.
+func (r *runner) start(ctx context.Context, event *client.Response) error {
+	change := changeOfKeys(r.con, event)
+	if change == nil {
+		fmt.Fprintf(r.con.Err, "Ignored dir %s change\n", r.con.OneLine(event.Node.Key))
+		return nil
+	}
+	if !r.takeSlot(ctx) {
+		return context.Cause(ctx)
+	}
+	earlier := r.runsBefore(change.Node.Key)
+	this := run{change.Node.Key, make(chan struct{})}
+	r.recent = append(r.recent, this)
+	r.running.Go(func() {
+		defer func() { <-r.slots }()
+		for _, other := range earlier {
+			if !wait.For(ctx, other.settled) {
+				return
+			}
+		}
+		settle := sync.OnceFunc(func() { close(this.settled) })
+		defer settle()
+		defer time.AfterFunc(shortRun, settle).Stop()
+		r.execute(change)
+	})
+	return nil
+}
+
+// takeSlot returns false if ctx ends first.
+func (r *runner) takeSlot(ctx context.Context) bool {
+	select {
+	case r.slots <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	case <-time.After(shortRun):
+	}
+	r.con.Warn(fmt.Sprintf("changes are held back until a command ends, because at most %d can run at a time", cap(r.slots)))
+	return wait.Send(ctx, r.slots, struct{}{})
+}
+
+// runsBefore returns the runs that a run for a key waits for, so that the newest value wins. They are
+// for that key, a directory above it, or its contents. etcd's client waits for none.
+func (r *runner) runsBefore(key string) (earlier []run) {
+	r.recent = slices.DeleteFunc(r.recent, func(other run) bool { return wait.Closed(other.settled) })
+	if r.con.Etcdctl {
+		return nil
+	}
+	for _, other := range r.recent {
+		if keyspace.Within(key, other.key) || keyspace.Within(other.key, key) {
+			earlier = append(earlier, other)
+		}
+	}
+	return earlier
+}
+
+func (r *runner) command() *exec.Cmd {
+	cmd := exec.Command(r.words[0], r.words[1:]...)
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	return cmd
+}
+
+// maxVariable is Linux's limit for an entry of the environment.
+const maxVariable = 128 << 10
+
+// execute runs a command that finds the change in its environment.
+func (r *runner) execute(change *client.Response) {
+	cmd, n := r.command(), change.Node
+	cmd.Env = append(os.Environ(),
+		"ETCD_WATCH_ACTION="+change.Action,
+		"ETCD_WATCH_MODIFIED_INDEX="+strconv.FormatUint(n.ModifiedIndex, 10),
+	)
+	for _, v := range []struct{ name, value string }{{"ETCD_WATCH_KEY", n.Key}, {"ETCD_WATCH_VALUE", n.Value}} {
+		entry := v.name + "=" + v.value
+		if r.con.Etcdctl || (len(entry) < maxVariable && !strings.Contains(entry, "\x00")) {
+			cmd.Env = append(cmd.Env, entry)
+			continue
+		}
+		cmd.Env = slices.DeleteFunc(cmd.Env, func(inherited string) bool { return strings.HasPrefix(inherited, v.name+"=") })
+		r.con.Warn(fmt.Sprintf("%s: the command runs without %s, which cannot hold 128 KiB or a NUL byte",
+			keyspace.Printable(n.Key), v.name))
+	}
+	var ended *exec.ExitError
+	if err := cmd.Run(); err != nil && !errors.As(err, &ended) {
+		fmt.Fprintln(r.con.Err, err)
+	}
+}
