@@ -3,6 +3,9 @@ package keyspace
 import (
 	"context"
 	"fmt"
+	"iter"
+	"slices"
+	"sync"
 	"time"
 
 	"pando/client"
@@ -12,6 +15,9 @@ import (
 type v2Replica struct {
 	*V2
 	Mirror
+	refreshed time.Time
+
+	mu sync.Mutex // guards ttls, because several keys are written or renewed at a time
 	// ttls are the keys that go by themselves. A refresh at the source is no event, so they are
 	// looked at there before they go at the destination.
 	ttls map[string]expiry
@@ -19,6 +25,7 @@ type v2Replica struct {
 
 // expiry is when a node goes at the destination. Without an end, the node is looked at next time.
 type expiry struct {
+	key    string
 	end    time.Time
 	notice time.Duration // how long before the end the source is looked at
 	dir    bool
@@ -26,7 +33,7 @@ type expiry struct {
 
 func expiryOf(n *client.Node) expiry {
 	ttl := time.Duration(n.TTL) * time.Second
-	return expiry{end: time.Now().Add(ttl), notice: ttl / 2, dir: n.Dir}
+	return expiry{key: n.Key, end: time.Now().Add(ttl), notice: ttl / 2, dir: n.Dir}
 }
 
 // lostContents reports whether the node is a directory that has expired, and taken its keys along.
@@ -35,17 +42,64 @@ func (e expiry) lostContents() bool { return e.dir && !e.end.IsZero() && time.No
 var errLostContents = fmt.Errorf("%w: a directory has expired at the destination, and lives on at the source", ErrGap)
 
 // Replica implements Space.
-func (v *V2) Replica(m Mirror) Replica { return &v2Replica{v, m, map[string]expiry{}} }
+func (v *V2) Replica(m Mirror) Replica {
+	return &v2Replica{V2: v, Mirror: m, ttls: map[string]expiry{}}
+}
+
+func (r *v2Replica) track(e expiry) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ttls[e.key] = e
+}
+
+// untrack returns what was tracked of a key.
+func (r *v2Replica) untrack(key string) expiry {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e := r.ttls[key]
+	delete(r.ttls, key)
+	return e
+}
 
 func (r *v2Replica) Track(_ context.Context, n *client.Node) error {
 	if n.TTL > 0 {
-		r.ttls[n.Key] = expiry{dir: n.Dir} // looked at once all is there
+		r.track(expiry{key: n.Key, dir: n.Dir})
 	}
 	return nil
 }
 
+func (*v2Replica) Found(*client.Node) {}
+
+// Write also refreshes, because a large copy takes longer than many TTLs last.
+func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
+	if r.Once {
+		return r.V2.Write(ctx, writes, o)
+	}
+	tracking := o
+	tracking.Done = func(w Write, err error) error {
+		if !w.Remove && w.TTL > 0 {
+			r.track(expiryOf(w.Node))
+		}
+		return o.finish(w, err)
+	}
+	r.refreshed = time.Now()
+	return r.V2.Write(ctx, func(yield func(Write, error) bool) {
+		for w, err := range writes {
+			if err == nil {
+				err = r.refreshBetweenWrites(ctx)
+			}
+			if !yield(w, err) || err != nil {
+				return
+			}
+		}
+	}, tracking)
+}
+
 func (r *v2Replica) Repeat(ctx context.Context, writes []Write) (int, error) {
 	for i, w := range writes {
+		if err := r.refreshBetweenWrites(ctx); err != nil {
+			return i, err
+		}
 		if err := r.repeat(ctx, w); err != nil {
 			return i, err
 		}
@@ -54,8 +108,7 @@ func (r *v2Replica) Repeat(ctx context.Context, writes []Write) (int, error) {
 }
 
 func (r *v2Replica) repeat(ctx context.Context, w Write) error {
-	tracked := r.ttls[w.Key]
-	delete(r.ttls, w.Key)
+	tracked := r.untrack(w.Key)
 	if w.Remove {
 		_, err := r.Delete(ctx, w.Key, client.DeleteOptions{Recursive: w.Dir})
 		return WriteOptions{}.finish(w, err)
@@ -64,7 +117,7 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 		return errLostContents
 	}
 	if w.TTL > 0 {
-		r.ttls[w.Key] = expiryOf(w.Node)
+		r.track(expiryOf(w.Node))
 	}
 	there, err := r.Get(ctx, w.Key, client.GetOptions{Quorum: true})
 	if err == nil && w.Dir && !there.Node.Dir { // setdir has overwritten the key
@@ -77,36 +130,57 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 	return r.write(ctx, w)
 }
 
-// Refresh looks at a key as soon as half of its time is over.
-func (r *v2Replica) Refresh(ctx context.Context) error {
-	for key, e := range r.ttls {
-		if time.Until(e.end) > e.notice {
-			continue
-		}
-		// The source may be ahead of the events, which will then resolve a conflict of kinds.
-		if err := r.refresh(ctx, key, e); err != nil && !IsWrongKind(err) {
-			return err
-		}
+func (r *v2Replica) Refresh(ctx context.Context) error { return r.refreshAll(ctx, r.due()) }
+
+// refreshBetweenWrites leaves out the directories that a copy may still have to create.
+func (r *v2Replica) refreshBetweenWrites(ctx context.Context) error {
+	if time.Since(r.refreshed) < renewEvery {
+		return nil
 	}
-	return nil
+	return r.refreshAll(ctx, slices.DeleteFunc(r.due(), func(e expiry) bool { return e.dir && e.end.IsZero() }))
 }
 
-func (r *v2Replica) refresh(ctx context.Context, key string, e expiry) error {
-	source, err := r.Source.Get(ctx, Move(key, r.To, r.From), client.GetOptions{})
+// due returns the nodes whose time is half over.
+func (r *v2Replica) due() (due []expiry) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.ttls {
+		if time.Until(e.end) <= e.notice {
+			due = append(due, e)
+		}
+	}
+	return due
+}
+
+func (r *v2Replica) refreshAll(ctx context.Context, due []expiry) error {
+	err := renewAll(ctx, due, func(e expiry) time.Time { return e.end }, func(e expiry) error {
+		if err := r.refresh(ctx, e); !IsWrongKind(err) {
+			return err
+		}
+		return nil // the source is ahead of the events, which will resolve the conflict of kinds
+	})
+	r.refreshed = time.Now()
+	return err
+}
+
+func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
+	key := e.key
+	// A member that lags behind would take a new key for gone.
+	source, err := r.Source.Get(ctx, Move(key, r.To, r.From), client.GetOptions{Quorum: true, NamesOnly: e.dir})
 	gone := IsMissing(err) || (err == nil && source.Node.Dir != e.dir)
 	switch {
 	case gone && e.dir && time.Now().Before(e.end):
 		// A new key can bring the directory back without a TTL, and no event would say so.
 		e.notice /= 2
-		r.ttls[key] = e
+		r.track(e)
 		return nil
 	case gone:
-		delete(r.ttls, key)
+		r.untrack(key)
 		return nil
 	case err != nil:
 		return err
 	case e.lostContents():
-		delete(r.ttls, key)
+		r.untrack(key)
 		return errLostContents
 	}
 	n := source.Node
@@ -120,9 +194,9 @@ func (r *v2Replica) refresh(ctx context.Context, key string, e expiry) error {
 	switch {
 	case err != nil:
 	case n.TTL == 0:
-		delete(r.ttls, key)
+		r.untrack(key)
 	default:
-		r.ttls[key] = next
+		r.track(next)
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -24,30 +25,45 @@ type v3Replica struct {
 	once       bool
 	tracked    map[int64]*trackedLease
 	refreshed  time.Time
-	lost       bool // a copy has expired too early, and taken its keys along
+	// found has the leases of the keys that a comparison has found at the destination.
+	found map[int64]bool
 }
 
+// trackedLease belongs to one goroutine during a refresh.
 type trackedLease struct {
-	due     time.Time // when it is looked at next
-	seen    bool      // it has existed at the destination
+	id      int64
+	due     time.Time // when it is looked at next; zero: before a key gets it
+	expires time.Time // the copy lives at least until then; zero: it has not been seen yet
 	isCopy  bool
 	granted int64 // its TTL at the destination
+	created bool  // this mirror has granted the copy since the last Refresh
+	lapsed  bool  // the copy may have expired since then, and taken its keys along
+	ended   bool  // the original has ended
 }
 
 // Replica implements Space.
 func (v *V3) Replica(m Mirror) Replica {
-	return &v3Replica{source: m.Source.(*V3), to: v, once: m.Once, tracked: map[int64]*trackedLease{}}
+	return &v3Replica{
+		source: m.Source.(*V3), to: v, once: m.Once, tracked: map[int64]*trackedLease{}, found: map[int64]bool{},
+	}
 }
 
-// Track also refreshes, because a large copy takes longer than many leases last.
+func (r *v3Replica) Found(n *client.Node) {
+	if n.Lease != 0 && !r.once {
+		r.found[n.Lease] = true
+	}
+}
+
+// Track also refreshes, because a large copy takes longer than many leases last. A new lease waits
+// for the next refresh, which copies many leases at a time.
 func (r *v3Replica) Track(ctx context.Context, n *client.Node) error {
 	if r.once {
 		return nil
 	}
-	if _, err := r.leaseFor(ctx, n); err != nil && !errors.Is(err, errExpired) {
-		return err
+	if n.Lease != 0 && r.tracked[n.Lease] == nil {
+		r.tracked[n.Lease] = &trackedLease{id: n.Lease}
 	}
-	if time.Since(r.refreshed) < time.Second {
+	if time.Since(r.refreshed) < renewEvery {
 		return nil
 	}
 	return r.refresh(ctx)
@@ -67,6 +83,9 @@ func (r *v3Replica) Repeat(ctx context.Context, writes []Write) (written int, er
 			return 0, err
 		}
 	}
+	if err := r.refresh(ctx); err != nil { // a key that is skipped as unchanged must have a renewed lease
+		return 0, err
+	}
 	w := r.to.newWriter(r, WriteOptions{Done: func(w Write, err error) error {
 		if written++; err != nil {
 			return fmt.Errorf("%s: %w", Printable(w.Key), err)
@@ -79,24 +98,34 @@ func (r *v3Replica) Repeat(ctx context.Context, writes []Write) (written int, er
 }
 
 func (r *v3Replica) Refresh(ctx context.Context) error {
-	if err := r.refresh(ctx); err != nil || !r.lost {
+	if err := r.refresh(ctx); err != nil {
 		return err
 	}
-	r.lost = false
-	return fmt.Errorf("%w: a lease has ended at the destination, and lives on at the source", ErrGap)
-}
-
-func (r *v3Replica) refresh(ctx context.Context) error {
-	r.refreshed = time.Now()
+	lost := false
 	for id, lease := range r.tracked {
-		if time.Until(lease.due) > 0 {
-			continue
-		}
-		if err := r.follow(ctx, id, lease); err != nil && !errors.Is(err, errExpired) {
-			return err
-		}
+		lost = lost || lease.lapsed || (lease.created && r.found[id])
+		lease.lapsed, lease.created = false, false
+	}
+	clear(r.found)
+	if lost {
+		return fmt.Errorf("%w: a lease has ended at the destination, and lives on at the source", ErrGap)
 	}
 	return nil
+}
+
+// refresh follows the leases that are due, and stops tracking those that have ended.
+func (r *v3Replica) refresh(ctx context.Context) error {
+	var due []*trackedLease
+	for _, lease := range r.tracked {
+		if time.Until(lease.due) <= 0 {
+			due = append(due, lease)
+		}
+	}
+	err := renewAll(ctx, due, func(l *trackedLease) time.Time { return l.expires },
+		func(l *trackedLease) error { return r.follow(ctx, l) })
+	maps.DeleteFunc(r.tracked, func(_ int64, l *trackedLease) bool { return l.ended })
+	r.refreshed = time.Now()
+	return err
 }
 
 func (r *v3Replica) leaseFor(ctx context.Context, n *client.Node) (int64, error) {
@@ -105,13 +134,17 @@ func (r *v3Replica) leaseFor(ctx context.Context, n *client.Node) (int64, error)
 	}
 	lease := r.tracked[n.Lease]
 	if lease == nil {
-		lease = &trackedLease{}
-		r.tracked[n.Lease] = lease
+		return 0, errExpired
 	}
-	if !lease.due.IsZero() {
-		return n.Lease, nil
+	if lease.due.IsZero() {
+		if err := r.refresh(ctx); err != nil {
+			return 0, err
+		}
 	}
-	return n.Lease, r.follow(ctx, n.Lease, lease)
+	if lease.ended {
+		return 0, errExpired
+	}
+	return n.Lease, nil
 }
 
 func (r *v3Replica) forget(n *client.Node) bool {
@@ -122,49 +155,54 @@ func (r *v3Replica) forget(n *client.Node) bool {
 }
 
 // follow makes a lease at the destination what it is at the source.
-func (r *v3Replica) follow(ctx context.Context, id int64, lease *trackedLease) error {
-	there, err := r.to.timeToLive(ctx, id) // first, in case both are one lease that is ending
+func (r *v3Replica) follow(ctx context.Context, lease *trackedLease) error {
+	asked := time.Now()
+	there, err := r.to.timeToLive(ctx, lease.id) // first, in case both are one lease that is ending
 	if err != nil {
 		return err
 	}
-	source, err := r.source.timeToLive(ctx, id)
+	source, err := r.source.timeToLive(ctx, lease.id)
 	if err != nil {
 		return err
 	}
-	originalIsThere := lease.seen && source.GrantedTTL > lease.granted
+	seen := !lease.expires.IsZero()
+	originalIsThere := seen && source.GrantedTTL > lease.granted
 	switch {
 	case source.TTL < 0, there.TTL < 0 && originalIsThere:
-		return r.end(ctx, id, lease)
+		return r.end(ctx, lease)
 	case there.TTL < 0:
-		_, err = r.to.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: source.GrantedTTL + 1})
+		lease.created, lease.lapsed = true, lease.lapsed || seen // also if the response gets lost
+		_, err = r.to.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: lease.id, TTL: source.GrantedTTL + 1})
 		if err != nil && !errors.Is(err, rpctypes.ErrLeaseExist) {
 			return err
 		}
-		r.lost = r.lost || lease.seen
 		lease.isCopy, lease.granted, there.TTL = true, source.GrantedTTL+1, source.GrantedTTL+1
 	default:
 		lease.isCopy, lease.granted = there.GrantedTTL > source.GrantedTTL, there.GrantedTTL
 		if lease.isCopy {
-			if there.TTL, err = r.to.keepAlive(ctx, id); err != nil {
+			if there.TTL, err = r.to.keepAlive(ctx, lease.id); err != nil {
 				return err
 			}
 		}
+		// A copy whose time has passed may be one that another mirror has granted again.
+		overdue := seen && time.Now().After(lease.expires)
+		lease.lapsed = lease.lapsed || (lease.isCopy && overdue)
 	}
-	lease.seen = true
-	lease.due = time.Now().Add(time.Duration(min(there.TTL/3, source.TTL+1)) * time.Second)
+	lease.expires = asked.Add(time.Duration(there.TTL) * time.Second)
+	lease.due = asked.Add(time.Duration(min(there.TTL/3, source.TTL+1)) * time.Second)
 	return nil
 }
 
-// end stops tracking a lease whose original has ended, and revokes the copy.
-func (r *v3Replica) end(ctx context.Context, id int64, lease *trackedLease) error {
+// end revokes the copy of a lease whose original has ended.
+func (r *v3Replica) end(ctx context.Context, lease *trackedLease) error {
 	if lease.isCopy {
-		_, err := r.to.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: id})
+		_, err := r.to.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: lease.id})
 		if err != nil && !client.IsRefusal(err) { // a refused one expires
 			return err
 		}
 	}
-	delete(r.tracked, id)
-	return errExpired
+	lease.ended = true
+	return nil
 }
 
 // keepAlivePatience is how long a renewal may take.
