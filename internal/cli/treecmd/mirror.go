@@ -34,11 +34,17 @@ const (
 func Mirror(f *flags.Set) session.Action {
 	once := f.Bool("once", false, "Copy what is there now, and end.")
 	prune := f.Bool("prune", false, "Remove at the destination what is not, or no longer, at the source.")
+	force := f.Bool("force", false, forceHelp+" It counts only for the first copy.")
 	return func(ctx context.Context, s *session.Session, words []string) error {
 		if len(words) != 2 {
 			return exit.Usage("Error:  a source and a destination are required, such as http://A:2379,http://B:2379/config http://C:2379/config")
 		}
-		m := mirroring{s: s, once: *once, prune: *prune, from: side{name: "source"}, to: side{name: "destination"}}
+		if *force && !*prune {
+			return exit.Usage("Error:  --force needs --prune")
+		}
+		m := mirroring{
+			s: s, once: *once, prune: *prune, force: *force, from: side{name: "source"}, to: side{name: "destination"},
+		}
 		return withSide(ctx, s, words[0], true, &m.from, func() error {
 			return withSide(ctx, s, words[1], false, &m.to, func() error { return m.run(ctx) })
 		})
@@ -51,6 +57,8 @@ type mirroring struct {
 	from, to side
 	once     bool
 	prune    bool
+	force    bool
+	copied   bool // the first copy is complete
 	replica  keyspace.Replica
 	written  uint64 // the destination's index after the last writes of this mirror
 	refill   refill
@@ -63,10 +71,6 @@ func (m *mirroring) run(ctx context.Context) error {
 	nested := keyspace.Within(m.from.dir, m.to.dir) || keyspace.Within(m.to.dir, m.from.dir)
 	if nested && !apart(ctx, m.from, m.to) {
 		return exit.Usage("Error:  the source and the destination are the same cluster, and one directory contains the other: that would never end")
-	}
-	if m.prune && m.to.dir == keyspace.Root && m.from.dir != keyspace.Root {
-		m.s.Warn("the destination names no directory, so the contents of " + m.s.FormatKey(m.from.dir) +
-			" are copied to /, and --prune removes all other keys of that cluster")
 	}
 	m.replica = m.to.Replica(keyspace.Mirror{
 		Source: m.from.Space, From: m.from.dir, To: m.to.dir, Once: m.once,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -31,19 +32,18 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 	o := everything()
 	o.Hidden, o.Live = false, true
 	there, err := readOrNothing(ctx, m.to, m.to.dir, o)
-	if err == nil && m.prune && m.from.wasReplaced(cluster, l.Index) {
-		err = checkLoss(l.Sorted, there)
-	}
 	if err != nil {
 		return nil, err
 	}
-	summary, err := m.writeDifferences(ctx, l, there)
+	c := m.comparisonOf(l, there)
+	if err := m.checkPruning(c, m.from.wasReplaced(cluster, l.Index), destination != m.to.cluster); err != nil {
+		return nil, err
+	}
+	summary, err := m.writeDifferences(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	if l.Count == 0 {
-		warnOfEmptySource(m.s.Console, "the source", m.to.dir, summary['-'])
-	}
+	m.copied = true
 	m.from.cluster, m.from.index = cluster, l.Index
 	m.to.cluster, m.to.index = destination, 0
 	m.from.isKey, m.to.isKey = !l.Node.Dir, !l.Node.Dir
@@ -60,7 +60,6 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 // readSource lists the source. A missing source is empty, unless that could be a mistake: a
 // mistyped name, or a cluster that has lost its data.
 func (m *mirroring) readSource(ctx context.Context, cluster string) (*keyspace.Listing, error) {
-	emptied := func(index uint64) bool { return m.from.index > 0 && !m.from.wasReplaced(cluster, index) }
 	o := everything()
 	o.TTLs = m.once
 	l, err := m.s.ReadDir(ctx, m.from, m.from.dir, o)
@@ -69,12 +68,9 @@ func (m *mirroring) readSource(ctx context.Context, cluster string) (*keyspace.L
 	}
 	missing, _ := errors.AsType[*client.Error](err)
 	switch {
-	case err == nil && m.from.dir == keyspace.Root && l.Count == 0 && m.prune && !emptied(l.Index):
-		// The root is never missing.
-		return nil, &exit.Error{Status: exit.StatusRefused, Text: "Error:  the source has no keys, so --prune would remove all"}
 	case !keyspace.IsMissing(err):
 		return l, err
-	case emptied(missing.Index):
+	case m.copied && !m.from.wasReplaced(cluster, missing.Index): // its clients have emptied it
 	case m.once || m.prune:
 		return nil, fmt.Errorf("the source is missing: %w", err)
 	default:
@@ -105,6 +101,44 @@ func (m *mirroring) withoutHidden(l *keyspace.Listing) *keyspace.Listing {
 	return l
 }
 
+func (m *mirroring) comparisonOf(source *keyspace.Listing, there keyspace.Nodes) comparison {
+	c := comparison{
+		space: viaReplica{m.to.Space, m.replica}, count: source.Count, expiryCounts: true,
+		have: there, want: movedNodes(m.s, source.Sorted, m.from.dir, m.to.dir),
+	}
+	c.allowed = func(ch change) bool {
+		return ch.sign != '-' || (m.mayRemove(ch.Node) && !source.Denied(keyspace.Move(ch.Key, m.to.dir, m.from.dir)))
+	}
+	return c
+}
+
+// viaReplica is a destination whose copies are kept alive while it is written.
+type viaReplica struct {
+	keyspace.Space
+	replica keyspace.Replica
+}
+
+func (v viaReplica) Write(ctx context.Context, writes iter.Seq2[keyspace.Write, error], o keyspace.WriteOptions) error {
+	return v.replica.Write(ctx, writes, o)
+}
+
+// checkPruning limits the removals of the first comparison with a cluster. Later comparisons make up
+// for removals that the source's clients have made, and so have no limit.
+func (m *mirroring) checkPruning(c comparison, newSource, newDestination bool) error {
+	if !m.prune || (m.force && !m.copied) {
+		return nil
+	}
+	if m.copied && newSource {
+		if err := checkLoss(c.want, c.have); err != nil {
+			return err
+		}
+	}
+	if m.copied && !newSource && !newDestination {
+		return nil
+	}
+	return checkRemovals(m.s.Console, c, m.to.dir)
+}
+
 // checkLoss tells a source that was restored from a source that has lost its data. The latter need
 // not be empty, because its clients begin to write again at once.
 func checkLoss(source, destination keyspace.Nodes) error {
@@ -120,10 +154,10 @@ func checkLoss(source, destination keyspace.Nodes) error {
 		"The destination may have the only copy of the others, so it was not pruned", left, copied))
 }
 
-func (m *mirroring) writeDifferences(ctx context.Context, source *keyspace.Listing,
-	there keyspace.Nodes) (summary tally, err error) {
-	tracked := func(yield func(*client.Node, error) bool) {
-		for n, err := range movedNodes(m.s, source.Sorted, m.from.dir, m.to.dir) {
+func (m *mirroring) writeDifferences(ctx context.Context, c comparison) (summary tally, err error) {
+	source := c.want
+	c.want = func(yield func(*client.Node, error) bool) {
+		for n, err := range source {
 			if err == nil {
 				err = m.replica.Track(ctx, n)
 			}
@@ -132,17 +166,32 @@ func (m *mirroring) writeDifferences(ctx context.Context, source *keyspace.Listi
 			}
 		}
 	}
-	c := comparison{space: m.to, have: there, want: tracked, count: source.Count, expiryCounts: true}
-	c.allowed = func(ch change) bool {
-		return ch.sign != '-' || (m.mayRemove(ch.Node) && !source.Denied(keyspace.Move(ch.Key, m.to.dir, m.from.dir)))
-	}
 	if m.prune && !m.to.Flat() { // a key may have to replace a directory, or the reverse
 		summary, err = applyAndPrune(ctx, m.s.Console, "copying", c, client.Whatever)
 	} else {
 		summary, err = applyChanges(ctx, m.s.Console, "copying", c, m.replica.Write, client.Whatever)
 	}
+	if m.isOutdated(err) {
+		return nil, fmt.Errorf("the destination has changed during the copy: %v", err) // no refusal, so insist repeats it
+	}
 	if err != nil {
 		return nil, err
 	}
 	return summary, m.replica.Refresh(ctx)
+}
+
+// isOutdated reports whether a write has failed because a copy has expired since the comparison, or
+// has been renewed ahead of it.
+func (m *mirroring) isOutdated(err error) bool {
+	refusal, ok := errors.AsType[*client.Error](err)
+	if !ok || !m.prune {
+		return false
+	}
+	switch refusal.Code {
+	case client.CodeKeyNotFound, client.CodeTestFailed, client.CodeNodeExists:
+		return true
+	case client.CodeNotEmpty, client.CodeNotFile, client.CodeNotDir:
+		return !m.once && !m.to.Flat()
+	}
+	return false
 }

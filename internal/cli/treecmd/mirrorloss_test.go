@@ -65,11 +65,12 @@ func TestMirrorWhenASideLosesItsData(t *testing.T) {
 			mirror.AwaitLog(t, "1 created")
 			from.replace(t, mirror)
 			mirror.AwaitLog(t, "the source is missing")
-			clitest.Says(t, 4, []string{"mirror", api, "--once", "--prune", from.Endpoint, to.Endpoint}, "the source has no keys")
+			clitest.Says(t, 4, []string{"mirror", api, "--once", "--prune", from.Endpoint, to.Endpoint}, "would remove 4 of 4 keys")
 			if !holds(4) {
 				t.Error("the copy was pruned")
 			}
-			clitest.Says(t, 0, []string{"mirror", api, "--once", "--prune", to.Endpoint + "/c", from.Endpoint}, "names no directory")
+			clitest.Run(t, from.Server, api+" set /other/a 1", api+" set /other/b 1")
+			clitest.Says(t, 4, []string{"mirror", api, "--prune", to.Endpoint + "/c", from.Endpoint}, "would remove 2 of 2 keys")
 		})
 	}
 }

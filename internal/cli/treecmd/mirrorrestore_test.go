@@ -1,13 +1,20 @@
 package treecmd_test
 
 import (
+	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/test/harness/clitest"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/harness/server/content"
 )
 
 // backUp returns the path of a new backup.
@@ -75,4 +82,63 @@ func TestMirrorTouchesNoHiddenKey(t *testing.T) {
 	s.awaitNames(t, "", "x y")
 	clitest.Says(t, 4, clitest.At(s.Endpoint, "get /c/_secret/k"), "Key not found")
 	clitest.Says(t, 0, clitest.At(s.Endpoint, "get /c/_lock"), "ours")
+}
+
+func TestMirrorDoesNotPruneAStranger(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	from, to, stranger := startDisposable(t), startDisposable(t), startDisposable(t)
+	clitest.Run(t, stranger.Server, "set /c/x 1", "set /c/y 1")
+	clitest.Run(t, from.Server, "set /c/a 1")
+	mirror := clitest.Launch(t, "mirror", "--prune", "--force", from.Endpoint+"/c", to.Endpoint+"/c")
+	mirror.AwaitLog(t, " created")
+	to.restore(t, mirror, stranger.backUp(t))
+	mirror.Exits(t, 4, "the destination was restored or replaced", "would remove 2 of 2 keys")
+	to.awaitNames(t, "", "x y")
+}
+
+func TestMirrorPrunesEverythingThatClientsHaveRemoved(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := startDisposable(t)
+	clitest.Run(t, s.Server, "set /a/x 1", "set /a/y 1")
+	clitest.Launch(t, "mirror", "--prune", s.Endpoint+"/a", s.Endpoint+"/c").AwaitLog(t, " created")
+	clitest.Run(t, s.Server, "rm -r /a")
+	s.awaitNames(t, "", "")
+}
+
+func TestMirrorComparesAgainIfACopyGoesBeforeItIsReplaced(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "set /a/swap/k 1", "set /b/swap 1")
+	var first sync.Once
+	destination := clitest.Intercepting(t, s, func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method != http.MethodGet {
+			first.Do(func() { server.Do(t, s.Endpoint, "DELETE", "/v2/keys/b/swap") })
+		}
+		return false
+	})
+	clitest.Says(t, 0, []string{"mirror", "--once", "--prune", s.Endpoint + "/a", destination + "/b"}, "1 created")
+}
+
+// The mirror that resumes first grants the lease again, which must not hide the loss from the other.
+func TestTwoMirrorsRestoreTheKeysOfOneLease(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	from, to := startDisposable(t), startDisposable(t)
+	c := content.Connect(t, from.Endpoint)
+	lease, err := c.Grant(t.Context(), 3)
+	must.Succeed(t, err)
+	server.Repeat(t, 200*time.Millisecond, func(int) { _, _ = c.KeepAliveOnce(t.Context(), lease.ID) })
+	var mirrors []*server.Server
+	for _, dir := range []string{"/c/a", "/c/b"} {
+		must.Return(t)(c.Put(t.Context(), dir+"/k", "1", clientv3.WithLease(lease.ID)))
+		mirrors = append(mirrors, clitest.Launch(t, "mirror", "--v3", from.Endpoint+dir, to.Endpoint+dir))
+		mirrors[len(mirrors)-1].AwaitLog(t, " created")
+	}
+	clitest.Miss(mirrors[1], func() {
+		clitest.Miss(mirrors[0], func() { to.awaitNames(t, "--v3", "") })
+		to.awaitNames(t, "--v3", "a")
+	})
+	to.awaitNames(t, "--v3", "a b")
 }
