@@ -128,7 +128,8 @@ func earlierLife(self raft.Bootstrap, urls []string, replies []peer.Reply) (ran 
 func (s *Start) initialCluster(ctx context.Context) (*config.Config, error) {
 	cfg := s.Config
 	if d := cfg.Discovery; d.SRV != "" {
-		members, err := discovery.DNS{Domain: d.SRV, Suffix: d.SRVName, Logger: s.log}.Members(ctx, cfg.Name, cfg.AdvertisePeer)
+		domain := discovery.DNS{Domain: d.SRV, Suffix: d.SRVName, Founding: !cfg.JoinExisting, Logger: s.log}
+		members, err := domain.Members(ctx, cfg.Name, cfg.AdvertisePeer)
 		if err == nil {
 			cfg, err = cfg.FromDNS(members)
 		}
