@@ -74,7 +74,7 @@ func (e *encoder) shapedChildren(n *store.Node, levels int, a *additions, top bo
 		if node == nil || child.Name() == after {
 			continue
 		}
-		if limit > 0 && shown == limit {
+		if limit > 0 && shown >= limit && utf8.ValidString(last) { // JSON cannot carry another name
 			e.raw(`],"next":"`)
 			e.string(last)
 			e.raw(`"`)
