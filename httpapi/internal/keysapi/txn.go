@@ -94,7 +94,11 @@ func (t *transaction) execute() error {
 	if err := h.gate.AwaitState(t.w, t.r); err != nil {
 		return err
 	}
+	began := h.Now()
 	v, err := t.authorize()
+	if !gate.CredentialsOf(t.r).Anonymous {
+		t.password = h.Now().Sub(began)
+	}
 	if err != nil {
 		return err
 	}
