@@ -54,6 +54,7 @@ func (o *outputs) String() string { return strings.Join(*o, ",") }
 func (o *outputs) Set(text string) error {
 	var all outputs
 	for _, name := range SplitList(text) {
+		name = strings.TrimPrefix(name, "file://") // etcd takes a file's URL too
 		switch strings.ToLower(name) {
 		case Stderr, "/dev/stderr", "default", "systemd/journal":
 			name = Stderr
