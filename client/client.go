@@ -19,6 +19,7 @@ import (
 	"pando/internal/endpoint/doubt"
 	"pando/internal/endpoint/identity"
 	"pando/internal/endpoint/verdict"
+	"pando/urls"
 )
 
 // DefaultEndpoints are where a server listens unless it is told otherwise.
@@ -156,8 +157,8 @@ func parseEndpoint(text string) (string, error) {
 		text = "http://" + text
 	}
 	u, err := url.Parse(text)
-	switch shown := withoutPassword(text); {
-	case err != nil && shown != text: // the error may quote any part of it
+	switch shown := urls.WithoutPassword(text); {
+	case shown != text && (err != nil || hidesPassword(u)): // an error may quote any part of the text
 		return "", fmt.Errorf("client: the endpoint %s is not a URL; percent-encode special characters in its password", shown)
 	case err != nil:
 		return "", err
@@ -170,6 +171,10 @@ func parseEndpoint(text string) (string, error) {
 	u.Path = strings.TrimRight(u.Path, "/")
 	return u.String(), nil
 }
+
+// hidesPassword reports whether a URL with a password was read as one without. That happens if the
+// password has a slash: the user's name is then taken for the host.
+func hidesPassword(u *url.URL) bool { return u.User == nil && !endpoint.IsSocket(u) }
 
 // answered moves an endpoint to the front.
 func (c *Client) answered(endpoint string) {
@@ -323,7 +328,7 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 		req.SetBasicAuth(to.login.Username(), password)
 	}
 	if c.cfg.Trace != nil {
-		c.cfg.Trace(r.method, withoutPassword(to.url)+address[len(to.url):], bodyWithoutPassword(r.body))
+		c.cfg.Trace(r.method, urls.WithoutPassword(to.url)+address[len(to.url):], bodyWithoutPassword(r.body))
 	}
 	if !r.watch {
 		late := time.AfterFunc(max(c.cfg.Timeout, r.patience), func() { cancel(errNoAnswer) })
@@ -333,7 +338,7 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 	if err != nil {
 		if context.Cause(ctx) == errNoAnswer {
 			c.http.CloseIdleConnections() // behind a balancer, they may lead to the same hung member
-			err = fmt.Errorf("%s: %w (%s)", withoutPassword(to.url), errNoAnswer, max(c.cfg.Timeout, r.patience))
+			err = fmt.Errorf("%s: %w (%s)", urls.WithoutPassword(to.url), errNoAnswer, max(c.cfg.Timeout, r.patience))
 		}
 		cancel(nil)
 		to.spare.Failed()

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"pando/urls"
 )
 
 // Health is a member's answer to GET /health.
@@ -38,7 +40,7 @@ func (c *Client) Health(ctx context.Context) (Health, error) {
 		Reason string
 	}
 	if err := json.Unmarshal(body, &answer); err != nil || answer.Health == nil {
-		return Health{}, fmt.Errorf("%s/health: not an answer from etcd or Pando: %.100q", withoutPassword(resp.endpoint), body)
+		return Health{}, fmt.Errorf("%s/health: not an answer from etcd or Pando: %.100q", urls.WithoutPassword(resp.endpoint), body)
 	}
 	return Health{strings.Trim(string(answer.Health), `"`) == "true", answer.Reason}, nil
 }

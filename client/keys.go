@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pando/internal/endpoint/v2key"
+	"pando/urls"
 )
 
 const (
@@ -237,7 +238,7 @@ func readResponse(resp *reply) (*Response, error) {
 	}
 	if r.Node == nil || (resp.wrote && r.Action == "get") { // a gateway may follow redirects itself
 		return nil, resp.inDoubt(&Error{
-			Message: fmt.Sprintf("the response of %s does not answer the request", withoutPassword(resp.endpoint)),
+			Message: fmt.Sprintf("the response of %s does not answer the request", urls.WithoutPassword(resp.endpoint)),
 			Status:  resp.StatusCode, unproven: true, inDoubt: resp.wrote,
 		})
 	}

@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"pando/urls"
 )
 
 // At is a moment in the life of a cluster. The zero value is the present.
@@ -57,7 +59,7 @@ func (c *Client) GetAt(ctx context.Context, key string, at At, o GetOptions) (*R
 		return nil, answer.Past, err
 	}
 	if answer.Past == nil || answer.Node == nil {
-		return nil, nil, fmt.Errorf("%s: %w", withoutPassword(c.Endpoints()[0]), ErrNoPast)
+		return nil, nil, fmt.Errorf("%s: %w", urls.WithoutPassword(c.Endpoints()[0]), ErrNoPast)
 	}
 	answer.Index = answer.Past.Index
 	answer.Node.Decode()
@@ -85,7 +87,7 @@ type Moment struct {
 func (c *Client) Moment(ctx context.Context, at At, dir string) (m Moment, err error) {
 	err = c.askPast(ctx, "/v2/past", at, url.Values{"dir": {dir}}, &m)
 	if err == nil && m.Revision == 0 && at != (At{}) { // to the v3 API that would be the present
-		err = fmt.Errorf("%s: %w", withoutPassword(c.Endpoints()[0]), ErrNoPast)
+		err = fmt.Errorf("%s: %w", urls.WithoutPassword(c.Endpoints()[0]), ErrNoPast)
 	}
 	return m, err
 }
@@ -160,7 +162,7 @@ func decodePast(resp *reply, answer any) error {
 	case refused.Code == CodeKeyNotFound, refused.Code == CodeNotDir:
 		_ = json.Unmarshal(body.Bytes(), answer) // readError has decoded it
 	case refused.Status == http.StatusNotFound && !strings.Contains(refused.Message, "the v2 API is off"):
-		return fmt.Errorf("%s: %w", withoutPassword(resp.endpoint), ErrNoPast)
+		return fmt.Errorf("%s: %w", urls.WithoutPassword(resp.endpoint), ErrNoPast)
 	}
 	return err
 }

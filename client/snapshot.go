@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+
+	"pando/urls"
 )
 
 const snapshotPath = "/v2/snapshot"
@@ -27,7 +29,7 @@ func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusNotFound {
-		return nil, errors.Join(errors.New("client: "+withoutPassword(resp.endpoint)+" is not Pando, or is too old: it has no /v2/snapshot"), resp.Close())
+		return nil, errors.Join(errors.New("client: "+urls.WithoutPassword(resp.endpoint)+" is not Pando, or is too old: it has no /v2/snapshot"), resp.Close())
 	}
 	if !succeeded(resp.StatusCode) {
 		return nil, readError(resp)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pando/internal/endpoint/verdict"
+	"pando/urls"
 )
 
 // ownField matches the fields by which a member's document is known without its headers. Members
@@ -49,5 +50,5 @@ func (r *reply) isWebPage() bool {
 
 func (r *reply) fromStranger(body string) error {
 	return fmt.Errorf("%s: the response is not from etcd or Pando: %d %s with %s",
-		withoutPassword(r.endpoint), r.StatusCode, http.StatusText(r.StatusCode), body)
+		urls.WithoutPassword(r.endpoint), r.StatusCode, http.StatusText(r.StatusCode), body)
 }
