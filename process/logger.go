@@ -27,8 +27,9 @@ func NewLogger(cfg *config.Config) (log *zap.Logger, setLevel func(name string) 
 	}
 	levels := &logLevels{}
 	levels.set(cfg.LogLevel, cfg.PackageLevels)
-	outputs, problems := openLog(cfg, enc(ec))
-	core := zapcore.NewCore(enc(ec), zapcore.NewMultiWriteSyncer(outputs.all...), zapcore.DebugLevel)
+	encoder := safeEncoder{enc(ec), cfg.LogFormat != "json"}
+	outputs, problems := openLog(cfg, encoder)
+	core := zapcore.NewCore(encoder, zapcore.NewMultiWriteSyncer(outputs.all...), zapcore.DebugLevel)
 	log = zap.New(&levelled{core, levels}, zap.ErrorOutput(outputs.stderr))
 	for _, err := range problems {
 		log.Warn(err.Error())
