@@ -33,6 +33,9 @@ func New(stdout, stderr *os.File, etcdctl bool) *Console {
 	out, errOut := guarded(stdout), guarded(stderr)
 	c := &Console{Out: bufio.NewWriter(out), Err: redactor{errOut}, Etcdctl: etcdctl}
 	c.errTerminal, _ = errOut.(*terminal)
+	if c.ErrIsTerminal() {
+		c.Err = indenter{c.Err}
+	}
 	c.terminal, c.Escaped = out.(*terminal)
 	return c
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
+
+	"pando/urls"
 )
 
 // terminal is standard output or standard error, where that is a terminal. It escapes all that a
@@ -73,7 +75,19 @@ type redactor struct{ to io.Writer }
 
 // Write implements io.Writer.
 func (r redactor) Write(p []byte) (int, error) {
-	_, err := r.to.Write(regexp.MustCompile(`(://[^:/\s]*):[^/\s]*@`).ReplaceAll(p, []byte("$1:xxxxx@")))
+	_, err := r.to.Write(urls.WithoutPasswords(p))
+	return len(p), err
+}
+
+// indenter is standard error on a terminal. It indents the later lines of each message, so that no
+// key's name in a note, a warning or an error can pass for a message of its own.
+type indenter struct{ to io.Writer }
+
+var unindented = regexp.MustCompile(`\n([^\n\t ])`)
+
+// Write implements io.Writer.
+func (i indenter) Write(p []byte) (int, error) {
+	_, err := i.to.Write(unindented.ReplaceAll(p, []byte("\n  $1")))
 	return len(p), err
 }
 
