@@ -2,7 +2,10 @@ package config
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+
+	"pando/urls"
 )
 
 // hidden stands for a password, as url.URL writes it.
@@ -19,6 +22,42 @@ func Redacted(text string) string {
 	})
 	text = joinToken.ReplaceAllString(text, TokenPrefix+hidden)
 	return bareUser.ReplaceAllString(text, "$1:"+hidden+"@")
+}
+
+// secretFlags are the flags whose values are secrets, or where people put secrets by mistake.
+var secretFlags = []string{
+	"join", "auth-token", "backup-key", "backup-url", "discovery-password", "discovery-token", "discovery-user",
+}
+
+// shownValue is a flag's value as others may see it.
+func shownValue(name, value string) string {
+	switch {
+	case slices.Contains(secretFlags, name):
+		return hidden
+	case name == "discovery", name == "discovery-proxy": // one URL, so its password may have any character
+		return urls.WithoutPassword(value)
+	}
+	return Redacted(value)
+}
+
+// RedactedArgs returns a server's command line without its secrets.
+func RedactedArgs(args []string) []string {
+	shown := make([]string, len(args))
+	previous := "" // the flag before this word
+	for i, word := range args {
+		name, value, joined := strings.Cut(word, "=")
+		bare := strings.TrimLeft(name, "-")
+		if joined && bare != name && !slices.Contains(secretFlags, previous) {
+			shown[i] = Redacted(name) + "=" + shownValue(bare, value)
+		} else {
+			shown[i] = shownValue(previous, word)
+		}
+		previous = ""
+		if !joined && bare != name {
+			previous = bare
+		}
+	}
+	return shown
 }
 
 // TokenPrefix begins every token for --join, so that one can be recognized and hidden.

@@ -83,6 +83,7 @@ func collectorAddress(text string) (address string, secure bool) {
 	if strings.Contains(text, "/") {
 		return text, secure
 	}
+	text = text[strings.LastIndexByte(text, '@')+1:] // gRPC sends no login, and the log shows the address
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
 		host, port = strings.Trim(text, "[]"), tracingPort

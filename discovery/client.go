@@ -15,6 +15,7 @@ import (
 
 	v2 "pando/client"
 	"pando/internal/host"
+	"pando/urls"
 )
 
 const (
@@ -54,7 +55,8 @@ func newClient(token, proxy string) (*client, error) {
 	u, err := url.Parse(token)
 	switch {
 	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Host == "":
-		return nil, fmt.Errorf("%w: %q is not a URL like http://host:2379/v2/keys/_etcd/registry/TOKEN", ErrBadEndpoint, token)
+		return nil, fmt.Errorf("%w: %q is not a URL like http://host:2379/v2/keys/_etcd/registry/TOKEN",
+			ErrBadEndpoint, urls.WithoutPassword(token))
 	case strings.Trim(u.Path, "/") == "":
 		return nil, fmt.Errorf("%w: the URL names no token", ErrBadEndpoint)
 	}
@@ -72,7 +74,7 @@ func newClient(token, proxy string) (*client, error) {
 		}
 		through, err := url.Parse(proxy)
 		if err != nil || through.Host == "" {
-			return nil, fmt.Errorf("invalid proxy address %q: it has to be a URL like http://host:3128", proxy)
+			return nil, fmt.Errorf("invalid proxy address %q: it has to be a URL like http://host:3128", urls.WithoutPassword(proxy))
 		}
 		transport.Proxy = http.ProxyURL(through)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/config"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 )
@@ -61,7 +62,7 @@ func (d *Debug) ServeVars(w http.ResponseWriter, r *http.Request) {
 	for _, v := range []struct {
 		name  string
 		value any
-	}{{"cmdline", os.Args}, {"file_descriptor_limit", files.Cur}, {"memstats", memory}, {"raft.status", engine}} {
+	}{{"cmdline", config.RedactedArgs(os.Args)}, {"file_descriptor_limit", files.Cur}, {"memstats", memory}, {"raft.status", engine}} {
 		text, err := json.Marshal(v.value)
 		if err != nil {
 			d.Logger.Error("cannot encode a variable of /debug/vars", zap.String("name", v.name), zap.Error(err))
@@ -73,6 +74,13 @@ func (d *Debug) ServeVars(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, "\n}\n")
 }
 
+// serveCommandLine responds as pprof.Cmdline does, but without secrets.
+func serveCommandLine(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = io.WriteString(w, strings.Join(config.RedactedArgs(os.Args), "\x00"))
+}
+
 // ServeProfile serves the profiles of the whole process. Nothing else may reach the handlers: one of them holds a processor
 // for as long as it is told to.
 func ServeProfile(w http.ResponseWriter, r *http.Request) {
@@ -81,7 +89,7 @@ func ServeProfile(w http.ResponseWriter, r *http.Request) {
 	case "", "/":
 		serve = pprof.Index
 	case "/cmdline":
-		serve = pprof.Cmdline
+		serve = serveCommandLine
 	case "/profile":
 		serve = pprof.Profile
 	case "/symbol":
