@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -152,9 +153,42 @@ func (c *Client) Set(ctx context.Context, key, value string, o SetOptions) (*Res
 	if o.Dir {
 		query.Set("dir", "true")
 	}
-	return c.key(ctx, request{
-		method: http.MethodPut, path: keyPath(key), query: query, body: encodeForm(form), contentType: formType,
+	r := request{method: http.MethodPut, path: keyPath(key), query: query, body: encodeForm(form), contentType: formType}
+	if len(r.body) > maxForm {
+		return c.setRaw(ctx, key, form, query, errFormTooLarge)
+	}
+	response, err := c.key(ctx, r)
+	if IsCode(err, codeInvalidForm) && form.Has("value") { // this server has a lower limit
+		return c.setRaw(ctx, key, form, query, err)
+	}
+	return response, err
+}
+
+const (
+	// maxForm is the largest form that etcd takes, and Pando by default.
+	maxForm = 10 << 20
+	// codeInvalidForm is the refusal of a larger one.
+	codeInvalidForm = 210
+)
+
+var errFormTooLarge = &Error{
+	Code: codeInvalidForm, Message: "Invalid POST form", Cause: "the form has more than 10 MiB", Status: http.StatusBadRequest,
+}
+
+// setRaw sends a value that is too large for a form without any escapes. At a server that lacks the
+// route, it returns the form's refusal.
+func (c *Client) setRaw(ctx context.Context, key string, form, query url.Values, refusal error) (*Response, error) {
+	if form.Has("ttl") {
+		query.Set("ttl", form.Get("ttl"))
+	}
+	response, err := c.key(ctx, request{
+		method: http.MethodPut, path: pathBelow(rawPath, key), query: query, recent: true,
+		body: form.Get("value"), contentType: "application/octet-stream",
 	})
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == 0 && e.Status == http.StatusNotFound {
+		return nil, refusal
+	}
+	return response, err
 }
 
 // CreateInOrder makes a key in dir whose name is greater than those of all that were made so before it.
