@@ -106,10 +106,14 @@ func (f *File) addListed(entry *value) error {
 
 // Above returns the lowest directory that is dir or above it, and has key in it.
 func Above(dir, key string) string {
-	for dir != "/" && !strings.HasPrefix(key, dir+"/") {
-		dir = path.Dir(dir)
+	common := 0
+	for common < min(len(dir), len(key)) && dir[common] == key[common] {
+		common++
 	}
-	return dir
+	if common == len(dir) && strings.HasPrefix(key[common:], "/") {
+		return dir
+	}
+	return dir[:max(1, strings.LastIndexByte(dir[:common], '/'))]
 }
 
 // addEntry adds {"key":...,"value":...} and the nodes in it. name is its key if it has none.
@@ -145,6 +149,9 @@ func (f *File) addEntry(entry *value, name string) error {
 		return at(k.line, "%q cannot be both a directory and a key with a value", k.Name)
 	}
 	k.Name, k.written = path.Join("/", k.Name), k.Name
+	if err := CheckDepth(k.Name); err != nil {
+		return at(k.line, "%v", err)
+	}
 	f.noteGaps(k, entry)
 	f.Keys = append(f.Keys, k)
 	for _, node := range below {

@@ -16,6 +16,7 @@
 //	consul.go   lists that Consul has written
 //	answers.go  answers that are errors, or lack keys or values
 //	nested.go   keys from names within names
+//	depth.go    the limit of nesting
 //	large.go    exports of any size; largeyaml.go has those in YAML
 package keyfile
 
@@ -91,7 +92,7 @@ func parse(text []byte, flat bool) (*File, error) {
 		err = f.survey.Err()
 	}
 	if err != nil {
-		return nil, err
+		return nil, WithDepthLimit(err)
 	}
 	if f.recursive {
 		f.Unopened = nil
@@ -153,7 +154,7 @@ func read(text []byte, origin string) (*File, error) {
 
 // check refuses keys that cannot all be written. It drops those that only repeat another.
 func (f *File) check(flat bool) error {
-	values := map[string]Key{}
+	var above valuesAbove
 	kept := f.Keys[:0]
 	for _, k := range f.Keys {
 		if k.Name == "/" && !k.Dir && !flat {
@@ -165,18 +166,32 @@ func (f *File) check(flat bool) error {
 			}
 			continue
 		}
-		for dir := path.Dir(k.Name); dir != "/" && !flat; dir = path.Dir(dir) {
-			if above, is := values[dir]; is {
-				return at(k.line, "%q cannot be both the directory of %q and a key with a value%s", dir, k.Name, alsoAt(above.line))
-			}
-		}
-		if !k.Dir {
-			values[k.Name] = k
+		if value, found := above.next(k); found && !flat {
+			return at(k.line, "%q cannot be both the directory of %q and a key with a value%s", value.Name, k.Name, alsoAt(value.line))
 		}
 		kept = append(kept, k)
 	}
 	f.Keys = kept
 	return nil
+}
+
+// valuesAbove has the earlier keys with values that the current key begins with.
+type valuesAbove []Key
+
+// next takes keys in their order, each name once. It returns the key with a value that k lies below.
+func (v *valuesAbove) next(k Key) (above Key, found bool) {
+	for len(*v) > 0 && !strings.HasPrefix(k.Name, (*v)[len(*v)-1].Name) {
+		*v = (*v)[:len(*v)-1]
+	}
+	for _, above := range *v {
+		if k.Name[len(above.Name)] == '/' {
+			return above, true
+		}
+	}
+	if !k.Dir {
+		*v = append(*v, Key{Name: k.Name, line: k.line})
+	}
+	return Key{}, false
 }
 
 // at is an error at a line, which is 0 where the format's library does not tell it.

@@ -11,7 +11,6 @@ import (
 	"path"
 	"slices"
 	"strconv"
-	"strings"
 
 	"pando/client"
 	"pando/internal/cli/spill"
@@ -64,19 +63,16 @@ func (l *Large) spill() {
 
 // writable reports whether File.check would leave the keys as they are.
 func (l *Large) writable() bool {
-	var values []string // earlier keys that the current one begins with
+	var above valuesAbove
 	last := ""
 	for n, err := range l.Nodes {
 		if err != nil || n.Key == last || n.Key == "/" && !n.Dir {
 			return false
 		}
-		values = slices.DeleteFunc(values, func(key string) bool { return !strings.HasPrefix(n.Key, key) })
-		if slices.ContainsFunc(values, func(key string) bool { return n.Key[len(key)] == '/' }) {
+		if _, found := above.next(Key{Name: n.Key, Dir: n.Dir}); found {
 			return false
 		}
-		if last = n.Key; !n.Dir {
-			values = append(values, n.Key)
-		}
+		last = n.Key
 		l.Whole = l.Whole || n.Key == l.Dir && n.Flag
 	}
 	return true
@@ -177,7 +173,7 @@ func (l *Large) readNodes(r *jsonReader) (*value, error) {
 			return nil, err
 		}
 		if nodes.elements == nil {
-			nodes.elements, err = []*value{node}, first.addEntry(node, "")
+			nodes.elements, err = []*value{node}, first.addEntry(withoutNodes(node), "")
 		} else if err = l.addEntry(node, ""); err == nil && !areSiblings(l.Keys[0], first.Keys[0]) {
 			err = errUnusual
 		}
@@ -186,6 +182,12 @@ func (l *Large) readNodes(r *jsonReader) (*value, error) {
 		}
 	}
 	return nodes, r.expect(']')
+}
+
+// withoutNodes keeps each level of a deep file from reading all levels below it again.
+func withoutNodes(node *value) *value {
+	isNodes := func(field *value) bool { return field.name == "nodes" }
+	return &value{kind: mapping, elements: slices.DeleteFunc(slices.Clone(node.elements), isNodes)}
 }
 
 func areSiblings(a, b Key) bool {

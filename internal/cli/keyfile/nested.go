@@ -15,6 +15,9 @@ func fromNested(tree *value, dir string) (*File, error) {
 }
 
 func (f *File) addNested(name string, v *value) error {
+	if err := CheckDepth(name); err != nil {
+		return at(v.line, "%v", err)
+	}
 	if v.kind != mapping {
 		f.Keys = append(f.Keys, Key{Name: name, Value: v.String(), line: v.line})
 		return nil

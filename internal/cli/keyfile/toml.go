@@ -19,6 +19,9 @@ var tomlToken = lazy(`(?s)#[^\n]*` +
 // readTOML keeps numbers, dates and times as they are written. The library does not tell their text,
 // so it gets them as strings with a random mark.
 func readTOML(text []byte) (*value, error) {
+	if err := checkTOMLDepth(text); err != nil {
+		return nil, err
+	}
 	if _, err := toml.Decode(string(text), new(map[string]any)); err != nil {
 		return nil, explain(err, text)
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"pando/store"
 )
 
 // WalkYAML calls visit for each value in nested mappings, with the names that lead to the value. The
@@ -16,7 +18,7 @@ func WalkYAML(text []byte, visit func(names []string, value string, line int) er
 	r := yamlReader{namesMayRepeat: true}
 	tree, err := r.read(text)
 	if err != nil {
-		return err
+		return WithDepthLimit(err)
 	}
 	if tree.kind != mapping {
 		return at(tree.line, "there should be names with values")
@@ -25,6 +27,9 @@ func WalkYAML(text []byte, visit func(names []string, value string, line int) er
 }
 
 func (v *value) walk(names []string, visit func(names []string, value string, line int) error) error {
+	if len(names) > store.MaxElements {
+		return at(v.line, "%v", errTooDeep)
+	}
 	if v.kind == list {
 		return at(v.line, "this file may have only text as values; put the list into quotes")
 	}

@@ -31,7 +31,9 @@ func Swaps(writes iter.Seq2[Write, error]) (all []*Swap, _ error) {
 		if !w.Remove && w.Exist != client.Absent {
 			continue
 		}
-		above = slices.DeleteFunc(above, func(p *place) bool { return !strings.HasPrefix(w.Key, p.Key) })
+		for len(above) > 0 && !strings.HasPrefix(w.Key, above[len(above)-1].Key) {
+			above = above[:len(above)-1]
+		}
 		i := slices.IndexFunc(above, func(p *place) bool {
 			return p.Remove != w.Remove && (p.Key == w.Key || !p.Dir && w.Key[len(p.Key)] == '/')
 		})

@@ -192,6 +192,7 @@ func scan(content *io.SectionReader, kind Kind, f *File, visit func(*client.Node
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = errors.New("the file ends too early")
 	}
+	err = keyfile.WithDepthLimit(err)
 	s.More() // skips the blanks in front of what is wrong
 	lines := lineCounter(1)
 	_, _ = io.CopyN(&lines, rewound(content), cmp.Or(s.nodeEnd, s.InputOffset())) // it has just been read
