@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 
@@ -16,7 +17,6 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/output"
 	"pando/internal/cli/spill"
-	"pando/internal/cli/v3file"
 )
 
 // change is a line of a difference: + for what is only in the second tree, ~ for another value, - for
@@ -113,9 +113,21 @@ func (ch openChange) addTo(all *spill.List) {
 func (c comparison) treeChanges(pairs iter.Seq2[keyspace.Pair, error]) iter.Seq2[change, error] {
 	var all spill.List
 	var open []openChange // of the keys that the current one begins with
+	// Only the nearest directory is told of its contents. It tells the next one when it is closed.
+	fill := func(key string, was, is bool) {
+		for i, above := range slices.Backward(open) {
+			if keyspace.Within(key, above.Key) {
+				open[i].wasFull, open[i].isFull = above.wasFull || was, above.isFull || is
+				return
+			}
+		}
+	}
 	closeBefore := func(key string) {
-		for ; len(open) > 0 && !strings.HasPrefix(key, open[len(open)-1].Key); open = open[:len(open)-1] {
-			open[len(open)-1].addTo(&all)
+		for len(open) > 0 && !strings.HasPrefix(key, open[len(open)-1].Key) {
+			last := open[len(open)-1]
+			open = open[:len(open)-1]
+			last.addTo(&all)
+			fill(last.Key, last.wasFull, last.isFull)
 		}
 	}
 	place := 0
@@ -125,11 +137,7 @@ func (c comparison) treeChanges(pairs iter.Seq2[keyspace.Pair, error]) iter.Seq2
 		}
 		ch, differs := c.changeOf(p)
 		closeBefore(ch.Key)
-		for i, above := range open {
-			if keyspace.Within(ch.Key, above.Key) {
-				open[i].wasFull, open[i].isFull = above.wasFull || p.A != nil, above.isFull || p.B != nil
-			}
-		}
+		fill(ch.Key, p.A != nil, p.B != nil)
 		if place++; differs {
 			open = append(open, openChange{change: ch, place: place})
 		}
@@ -138,58 +146,6 @@ func (c comparison) treeChanges(pairs iter.Seq2[keyspace.Pair, error]) iter.Seq2
 	return keyspace.Map(all.Sorted(), func(it spill.Item) (change, bool) {
 		return change{sign: byte(it.Number), Node: it.Node, was: it.Other, implied: it.Flag}, true
 	})
-}
-
-// printChanges returns whether there were any.
-func printChanges(con *console.Console, changes iter.Seq2[change, error]) (found bool, err error) {
-	for ch, err := range changes {
-		if err != nil {
-			return found, err
-		}
-		if found = true; ch.implied {
-			continue
-		}
-		if err := con.Show(ch.report(), func() { printChange(con, ch) }); err != nil {
-			return found, err
-		}
-	}
-	return found, nil
-}
-
-func printChange(con *console.Console, ch change) {
-	fmt.Fprintf(con.Out, "%c %s", ch.sign, con.FormatKey(ch.Key))
-	if ch.Dir {
-		fmt.Fprint(con.Out, "/")
-	} else if ch.sign != '-' {
-		fmt.Fprintf(con.Out, "\t%s", con.FormatValue(ch.Value))
-	}
-	fmt.Fprintln(con.Out)
-}
-
-// changeReport is a change in JSON.
-type changeReport struct {
-	Action  string  `json:"action"`
-	Key     string  `json:"key,omitempty"`
-	Key64   []byte  `json:"key64,omitempty"`
-	Dir     bool    `json:"dir,omitempty"`
-	Value   *string `json:"value,omitempty"`
-	Value64 []byte  `json:"value64,omitempty"`
-	Error   string  `json:"error,omitempty"`
-}
-
-var changeActions = map[byte]string{'+': "create", '~': "change", '-': "remove"}
-
-func (ch change) report() changeReport {
-	n := v3file.Encodable(ch.Node)
-	r := changeReport{Action: changeActions[ch.sign], Key: n.Key, Key64: n.Key64, Dir: n.Dir}
-	switch {
-	case ch.sign == '-' || n.Dir:
-	case n.Value64 != nil:
-		r.Value64 = n.Value64
-	default:
-		r.Value = &n.Value
-	}
-	return r
 }
 
 // writeFunc is the Write of a Space or of a Replica.

@@ -33,8 +33,12 @@ func Diff(ctx context.Context, s *session.Session, words []string) error {
 		if err != nil {
 			return err
 		}
-		return withOther(ctx, s, words[1], dir, func(other keyspace.Nodes) (err error) {
-			c := comparison{space: space, have: l.Sorted, want: other, otherExpiry: expiryWarning(s.Console)}
+		return withOther(ctx, s, words[1], dir, func(other keyspace.Nodes) error {
+			here, err := withHidden(ctx, space, dir, l.Sorted, other)
+			if err != nil {
+				return err
+			}
+			c := comparison{space: space, have: here, want: other, otherExpiry: expiryWarning(s.Console)}
 			different, err = printChanges(s.Console, c.changes())
 			return err
 		})

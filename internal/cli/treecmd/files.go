@@ -160,6 +160,9 @@ func fitForV2(file *v3file.File) error {
 		if key != n.Key && key != "/"+n.Key || key == keyspace.Root || taken[key] || !utf8.ValidString(key) {
 			return fmt.Errorf("the v2 API cannot hold the key %s; use --v3", keyspace.Printable(n.Key))
 		}
+		if err := keyfile.CheckDepth(key); err != nil {
+			return err
+		}
 		n.Key, taken[key] = key, true
 		keyspace.MarkAbove(dirs, key)
 	}

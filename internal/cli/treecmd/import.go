@@ -11,6 +11,7 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
+	"pando/internal/cli/keyfile"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3file"
@@ -60,7 +61,7 @@ func Import(f *flags.Set) session.Action {
 				}
 				file.Nodes, file.Dir = movedNodes(s, file.Nodes, file.Dir, s.KeyName(i.to)), s.KeyName(i.to)
 			}
-			named, err := namesIn(file, i.prune)
+			named, err := namesIn(file, i.prune, s.V3)
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
@@ -99,17 +100,20 @@ func (i *importFlags) checkLegacy(con *console.Console, words []string) error {
 	return nil
 }
 
-// write makes the directory what the file says.
-func (i *importFlags) write(ctx context.Context, con *console.Console, space keyspace.Space,
-	file *v3file.File, named names) error {
+// compare reads the directory, and returns what makes it into the file.
+func (i *importFlags) compare(ctx context.Context, con *console.Console, space keyspace.Space,
+	file *v3file.File, named names) (comparison, error) {
 	o := everythingSpilled()
 	o.Live = !i.atomic
 	if !i.prune {
 		o.First, o.Last = named.first, named.last
 	}
 	there, err := readOrNothing(ctx, space, file.Dir, o)
+	if err == nil && named.hidden {
+		there, err = withHidden(ctx, space, file.Dir, there, file.Nodes)
+	}
 	if err != nil {
-		return err
+		return comparison{}, err
 	}
 	c := comparison{space: space, have: there, want: file.Nodes, count: file.Count, allowed: func(ch change) bool {
 		return ch.sign == '+' || ch.sign == '~' && !i.ifAbsent ||
@@ -117,6 +121,16 @@ func (i *importFlags) write(ctx context.Context, con *console.Console, space key
 	}}
 	if !i.ifAbsent {
 		c.otherExpiry = expiryWarning(con)
+	}
+	return c, nil
+}
+
+// write makes the directory what the file says.
+func (i *importFlags) write(ctx context.Context, con *console.Console, space keyspace.Space,
+	file *v3file.File, named names) error {
+	c, err := i.compare(ctx, con, space, file, named)
+	if err != nil {
+		return err
 	}
 	if i.prune && len(file.Unopened) > 0 {
 		if err := checkUnopened(con, c, file.Unopened); err != nil {
@@ -155,6 +169,9 @@ func (i *importFlags) write(ctx context.Context, con *console.Console, space key
 		summary, err = applyChanges(ctx, con, "importing", c, space.Write, exist)
 	}
 	if err != nil {
+		return err
+	}
+	if err := warnOfInOrderKeys(ctx, con, space, file.Nodes); err != nil {
 		return err
 	}
 	return con.ShowLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", con.FormatKey(file.Dir), summary))
@@ -207,13 +224,16 @@ type names struct {
 	hidden      bool
 }
 
-func namesIn(file *v3file.File, prune bool) (names, error) {
+func namesIn(file *v3file.File, prune, v3 bool) (names, error) {
 	var all names
 	if prune && file.Dir == keyspace.Root && !file.Whole {
 		all.top = map[string]bool{}
 	}
 	for n, err := range file.Nodes {
 		if err != nil {
+			return all, err
+		}
+		if err := keyfile.CheckDepth(n.Key); err != nil && !v3 { // --to may have made it deeper
 			return all, err
 		}
 		all.first, all.last = cmp.Or(all.first, n.Key), n.Key

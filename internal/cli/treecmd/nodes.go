@@ -1,8 +1,10 @@
 package treecmd
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -34,6 +36,43 @@ func readOrNothing(ctx context.Context, space keyspace.Space, dir string,
 		return nil, err
 	}
 	return l.Sorted, nil
+}
+
+// withHidden adds to the listing of dir those hidden nodes that want names. Only root can list hidden
+// names, and nobody can at etcd, but everybody can read them one by one.
+func withHidden(ctx context.Context, space keyspace.Space, dir string, listed, want keyspace.Nodes) (keyspace.Nodes, error) {
+	if space.Flat() {
+		return listed, nil
+	}
+	var hidden []*client.Node
+	missing := "" // the last name that was not there, so nothing is below it
+	for p, err := range keyspace.Merge(listed, want) {
+		if err != nil {
+			return nil, err
+		}
+		if p.A != nil {
+			continue
+		}
+		isHidden := strings.Contains(strings.TrimPrefix(p.B.Key, strings.TrimSuffix(dir, "/")), "/_")
+		if !isHidden || (missing != "" && keyspace.Within(p.B.Key, missing)) {
+			continue
+		}
+		there, err := space.Get(ctx, p.B.Key, client.GetOptions{Quorum: true})
+		switch {
+		case keyspace.IsMissing(err):
+			missing = p.B.Key
+		case err != nil:
+			return nil, err
+		default:
+			there.Node.Nodes = nil
+			hidden = append(hidden, there.Node)
+		}
+	}
+	if hidden == nil {
+		return listed, nil
+	}
+	both := keyspace.Merge(keyspace.Each(hidden), listed)
+	return keyspace.Map(both, func(p keyspace.Pair) (*client.Node, bool) { return cmp.Or(p.A, p.B), true }), nil
 }
 
 // movedNodes is sorted nodes in another directory.

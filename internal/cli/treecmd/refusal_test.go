@@ -46,7 +46,7 @@ func TestKeysInTheWayGoFirst(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	server.Do(t, s.Endpoint, "PUT", "/v2/shares/s")
-	importing := "import --v3 --prune --to /s "
+	importing := "import --v3 --prune --force --to /s "
 	clitest.Run(t, s, importing+clitest.Saved(t, `{"a":1,"a-":2,"b":{"c":3}}`))
 	before := clitest.Run(t, s, "get -r --v3 /s")
 	if out := clitest.Run(t, s, importing+clitest.Saved(t, `{"a":{"c":4},"b":5}`)); !strings.Contains(out, "2 created, 0 changed, 3 removed") {
@@ -56,5 +56,5 @@ func TestKeysInTheWayGoFirst(t *testing.T) {
 	if now := clitest.Run(t, s, "get -r --v3 /s"); now != before {
 		t.Errorf("%s, want %s", now, before)
 	}
-	clitest.Run(t, s, "import --prune "+clitest.Saved(t, `[{"key":"/s/a/c","value":"4"},{"key":"/s/z","value":"5"}]`), "get /s/a/c")
+	clitest.Run(t, s, "import --prune --force "+clitest.Saved(t, `[{"key":"/s/a/c","value":"4"},{"key":"/s/z","value":"5"}]`), "get /s/a/c")
 }

@@ -40,12 +40,17 @@ func transfer(f *flags.Set, remove bool) session.Action {
 				return err
 			}
 			if *atOnce {
-				return transferAtomically(ctx, s, space, all, from, to, remove)
+				err = transferAtomically(ctx, s, space, all, from, to, remove)
+			} else {
+				err = writeCopies(ctx, s, space, all, from, to)
+				if err == nil && remove {
+					err = removeCopied(ctx, s.Console, space, all, from, to)
+				}
 			}
-			if err := writeCopies(ctx, s, space, all, from, to); err != nil || !remove {
+			if err != nil {
 				return err
 			}
-			return removeCopied(ctx, s.Console, space, all, from, to)
+			return warnOfInOrderKeys(ctx, s.Console, space, movedNodes(s, all, from, to))
 		})
 		if err != nil {
 			return err

@@ -223,7 +223,7 @@ func (u *undoing) preview(plan *undo.Plan) (steps int) {
 		}
 		count[c.Sign()]++
 		if steps++; steps <= previewLines || u.dryRun {
-			printChange(u.s.Console, change{sign: c.Sign(), Node: c.Node()})
+			printChange(u.s.Console, change{sign: c.Sign(), Node: c.Node(), was: c.Now})
 		}
 	}
 	if steps > previewLines && !u.dryRun {

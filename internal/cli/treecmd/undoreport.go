@@ -30,9 +30,9 @@ type undoReport struct {
 
 // reportedChange describes a change, and why it was not made if that is not nil.
 func reportedChange(c undo.Change, why error) changeReport {
-	r := change{sign: c.Sign(), Node: c.Node()}.report()
+	r := change{sign: c.Sign(), Node: c.Node(), was: c.Now}.report()
 	if why != nil {
-		r.Value, r.Value64, r.Error = nil, nil, why.Error()
+		return changeReport{Action: r.Action, Key: r.Key, Key64: r.Key64, Dir: r.Dir, Error: why.Error()}
 	}
 	return r
 }
