@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"pando/fsys"
 	"pando/internal/host/durable"
@@ -26,6 +27,18 @@ func WriteDurably(name string, write func(io.Writer) error) (err error) {
 		return fmt.Errorf("cannot write to the directory %s: %w", dir, failed.Err)
 	}
 	return err
+}
+
+var stagingName = regexp.MustCompile(`^\.(.+)-\d+\.part$`)
+
+// FinalName returns the name that an unfinished file of WriteDurably was to get. Both names are
+// without a directory. unfinished is false for any other file.
+func FinalName(staging string) (name string, unfinished bool) {
+	match := stagingName.FindStringSubmatch(staging)
+	if match == nil {
+		return "", false
+	}
+	return match[1], true
 }
 
 // MakeDirDurably makes a directory that only its owner can read, with its parents, unless it exists.

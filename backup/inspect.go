@@ -38,6 +38,15 @@ type Visitor struct{ V2, V3 func(key string, size int) }
 // Verify reads a backup of size bytes to its end, in constant memory. It does not open the database.
 func Verify(r io.Reader, size int64) (*Contents, error) { return Visitor{}.scan(r, size) }
 
+// VerifyFile is Verify for a file.
+func VerifyFile(name string) (c *Contents, err error) {
+	err = withFile(name, func(file *os.File, size int64) error {
+		c, err = Verify(file, size)
+		return err
+	})
+	return c, err
+}
+
 func (v Visitor) scan(r io.Reader, size int64) (*Contents, error) {
 	c := &Contents{Bytes: size}
 	seen, err := snapshot.Verify(r, size, func(payload io.Reader) (err error) {

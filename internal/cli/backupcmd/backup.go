@@ -8,10 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"strings"
-	"time"
 
 	backups "pando/backup"
 	"pando/client"
@@ -29,11 +25,19 @@ func Backup(f *flags.Set) session.Action {
 	var old oldBackup
 	old.define(f)
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		if old.asked() || s.Etcdctl && len(words) == 0 {
+		if old.asked() || (s.Etcdctl && len(words) == 0) {
 			return old.run(s.Console)
 		}
 		if len(words) != 1 || *keep < 0 {
 			return exit.Usage("Error:  a destination is required: a file, a directory, or - for standard output")
+		}
+		to, err := parseDestination(words[0], *keep)
+		if err != nil {
+			return err
+		}
+		surplus, err := surplusBackups(to.path, *keep)
+		if err != nil {
+			return exit.Failed(err)
 		}
 		snap, current, err := askForSnapshot(ctx, s)
 		if err != nil {
@@ -41,30 +45,21 @@ func Backup(f *flags.Set) session.Action {
 		}
 		snap.ReadCloser = &download{ReadCloser: snap.ReadCloser, size: snap.Size}
 		defer snap.Close()
-		if words[0] == "-" {
+		if to.path == standardOutput {
 			return backupToPipe(s.Console, snap, current)
 		}
-		to, dir := words[0], ""
-		if info, err := os.Stat(to); err == nil && info.IsDir() || strings.HasSuffix(to, "/") {
-			dir = to
-			if err := backups.MakeDirDurably(dir); err != nil {
-				return exit.Failed(err)
-			}
-			to = filepath.Join(dir, backupName{time.Now(), snap.Index}.String())
-		}
-		report, err := backupToFile(s.Console, snap, to)
+		file, found, err := to.save(s.Console, snap)
 		if err != nil {
 			return exit.Failed(err)
 		}
-		err = showBackup(s.Console, s.Out, to, report, current)
-		if err != nil || dir == "" || *keep == 0 {
+		if err := showBackup(s.Console, s.Out, file, found, current); err != nil {
 			return err
 		}
-		if !current {
-			fmt.Fprintln(s.Err, "warning: no older backup was removed")
+		if *keep > 0 && !current {
+			s.Warn("no older backup was removed")
 			return nil
 		}
-		return removeOldBackups(to, *keep)
+		return removeOldBackups(s.Console, surplus, file, found)
 	}
 }
 
@@ -128,9 +123,10 @@ func caughtUp(ctx context.Context, c *client.Client) bool {
 }
 
 // backupToFile writes the snapshot beside its name, makes it durable, reads it back, and only then gives it the name: a full disk or
-// a broken connection leaves what was there before.
-func backupToFile(con *console.Console, snap *client.Snapshot, name string) (found *backups.Contents, err error) {
-	return found, backups.WriteDurably(name, func(w io.Writer) error {
+// a broken connection leaves what was there before. So does an error of mayTakeName.
+func backupToFile(con *console.Console, snap *client.Snapshot, name string,
+	mayTakeName func(string, *backups.Contents) error) (found *backups.Contents, err error) {
+	err = backups.WriteDurably(name, func(w io.Writer) error {
 		n, err := io.Copy(w, con.ProgressReader("receiving", snap, snap.Size))
 		if err != nil {
 			return err
@@ -143,8 +139,12 @@ func backupToFile(con *console.Console, snap *client.Snapshot, name string) (fou
 			return err
 		}
 		found, err = backups.Verify(con.ProgressReader("verifying", file, n), n)
-		return err
+		if err != nil {
+			return err
+		}
+		return mayTakeName(name, found)
 	})
+	return found, err
 }
 
 // backupToPipe verifies while it writes: whoever reads on the other side has to look at the exit status.
@@ -156,7 +156,7 @@ func backupToPipe(con *console.Console, snap *client.Snapshot, current bool) err
 	if err != nil {
 		return exit.Failed(err)
 	}
-	return showBackup(con, con.Err, "-", found, current)
+	return showBackup(con, con.Err, standardOutput, found, current)
 }
 
 func showBackup(con *console.Console, to io.Writer, file string, c *backups.Contents, current bool) error {
