@@ -28,16 +28,22 @@ type LockOptions struct {
 // Lock use too. The caller needs the right to read and write that directory and its keys.
 //
 // Lock fails if no endpoint lets the caller join the queue. Once in the queue, the caller waits through
-// any outage, and joins again at the end if its place has expired.
+// any outage, and joins again at the end if its place has expired. If the deadline of ctx passes before
+// the caller has seen a rival, the lock may be free, so the error is also an *UnavailableError.
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
 	host, _ := os.Hostname() // only for people who look at the queue
-	w := waiter{
+	w := &waiter{
 		client: c, dir: v2key.Name(locksDir + "/" + name), ttl: lockTTL(o.TTL), holders: max(o.Holders, 1),
 		value: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()),
 	}
 	l, err := w.take(ctx)
 	if IsCode(err, CodeUnauthorized) {
 		return nil, fmt.Errorf("%w: the lock needs the right to read and write %s*", err, w.dir)
+	}
+	timedOut := ctx.Err() == context.DeadlineExceeded && errors.Is(err, context.Cause(ctx))
+	if timedOut && !w.sawRival {
+		unknown := fmt.Errorf("no member has said whether the lock is free: %w", err)
+		return nil, &UnavailableError{Failures: []error{unknown}}
 	}
 	return l, err
 }
@@ -49,9 +55,11 @@ type waiter struct {
 	value   string // identifies this waiter's keys
 	ttl     time.Duration
 	holders int
+
+	sawRival bool // the last listing of the queue had no room for this waiter
 }
 
-func (w waiter) take(ctx context.Context) (*Lock, error) {
+func (w *waiter) take(ctx context.Context) (*Lock, error) {
 	joined := false
 	for attempt := 1; ; attempt++ {
 		l, err := w.join(ctx)
@@ -70,7 +78,7 @@ func (w waiter) take(ctx context.Context) (*Lock, error) {
 }
 
 // join adds a key to the end of the queue.
-func (w waiter) join(ctx context.Context) (*Lock, error) {
+func (w *waiter) join(ctx context.Context) (*Lock, error) {
 	writing, cancel := w.client.lingering(ctx, w.ttl)
 	defer cancel()
 	sent := time.Now()
@@ -83,7 +91,7 @@ func (w waiter) join(ctx context.Context) (*Lock, error) {
 
 // awaitTurn returns when few enough keys are in front. The keys count in the order of their names,
 // because python-etcd gives its key new indexes with each renewal.
-func (w waiter) awaitTurn(ctx context.Context, l *Lock) error {
+func (w *waiter) awaitTurn(ctx context.Context, l *Lock) error {
 	for {
 		r, err := w.readQueue(ctx, l.Key)
 		if IsCode(err, CodeKeyNotFound) {
@@ -97,6 +105,7 @@ func (w waiter) awaitTurn(ctx context.Context, l *Lock) error {
 		}
 		queue := r.Node.Nodes
 		at := slices.IndexFunc(queue, func(n *Node) bool { return n.Value == w.value })
+		w.sawRival = at >= w.holders
 		switch {
 		case at < 0:
 			return ErrLockLost
@@ -115,7 +124,7 @@ func (w waiter) awaitTurn(ctx context.Context, l *Lock) error {
 
 // readQueue lists the queue. It deletes the waiter's other keys, which a join leaves behind if its
 // response is lost.
-func (w waiter) readQueue(ctx context.Context, own string) (*Response, error) {
+func (w *waiter) readQueue(ctx context.Context, own string) (*Response, error) {
 	ctx, cancel := w.client.bounded(ctx, w.ttl)
 	defer cancel()
 	r, err := w.client.Get(ctx, w.dir, GetOptions{Sorted: true, Quorum: true})
