@@ -22,11 +22,11 @@ func (k lockKey) after(write *Response, sent time.Time) *lockKey {
 	return &k
 }
 
-// refresh renews the TTL. In a queue, a refresh does not wake the next waiter.
+// refresh renews the TTL, and wakes no watcher.
 func (k lockKey) refresh(ctx context.Context, c *Client) (*lockKey, error) {
 	sent := time.Now()
 	r, err := k.ifOurs(ctx, c, func(index uint64) (*Response, error) {
-		return c.Set(ctx, k.name, k.value, SetOptions{TTL: k.ttl, Refresh: k.queued, PrevValue: k.prevValue(), PrevIndex: index})
+		return c.Set(ctx, k.name, k.value, SetOptions{TTL: k.ttl, Refresh: true, PrevValue: k.prevValue(), PrevIndex: index})
 	})
 	if err != nil {
 		return nil, err
