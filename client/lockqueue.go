@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"pando/internal/endpoint/v2key"
@@ -111,15 +112,32 @@ func (w *waiter) awaitTurn(ctx context.Context, l *Lock) error {
 			return ErrLockLost
 		case at < w.holders:
 			return nil
-		case w.holders == 1: // each client watches only the key in front, so that none is woken in vain
-			err = w.client.awaitRemoval(ctx, queue[at-1].Key, w.ttl, WatchOptions{After: r.Index})
-		default:
-			err = w.client.awaitRemoval(ctx, w.dir, w.ttl, WatchOptions{After: r.Index, Recursive: true})
 		}
-		if err != nil {
+		if err := w.awaitRoom(ctx, queue[at-w.holders:at], r.Index); err != nil {
 			return err
 		}
 	}
+}
+
+// maxWatchedKeys limits the connections of a waiter, because each watched key takes one.
+const maxWatchedKeys = 16
+
+// awaitRoom waits until one of the keys directly in front is removed after an index. There are as
+// many of these keys as the lock has holders, so the waiter's turn cannot come while all of them
+// exist, and no other release has to wake the waiter. awaitRoom may return early.
+func (w *waiter) awaitRoom(ctx context.Context, inFront Nodes, after uint64) error {
+	if len(inFront) > maxWatchedKeys {
+		return w.client.awaitRemoval(ctx, w.dir, w.ttl, WatchOptions{After: after, Recursive: true})
+	}
+	var watches sync.WaitGroup
+	defer watches.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ended := make(chan error, len(inFront)) // never closed
+	for _, n := range inFront {
+		watches.Go(func() { ended <- w.client.awaitRemoval(ctx, n.Key, w.ttl, WatchOptions{After: after}) })
+	}
+	return <-ended
 }
 
 // readQueue lists the queue. It deletes the waiter's other keys, which a join leaves behind if its
