@@ -75,6 +75,9 @@ func (w *WAL) write(sync bool) error {
 	}
 	out, length := w.enc.seal(w.current(), w.off, room)
 	sync = sync || w.off%sector+int64(len(out)) > sector
+	if w.lazy { // a checksum is a varint, so this batch may be shorter than the lazy batch that it has to cover
+		out = append(out, zeros[:max(w.lazyLength+maxFiller-len(out), 0)]...)
+	}
 	err := w.put(out, sync)
 	if fsys.NoRoom(err) && w.prep.giveBack() {
 		if err = w.put(out, sync); err == nil {
