@@ -8,12 +8,15 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"pando/internal/conn/pace"
 	"pando/internal/guard/access"
 	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/guard/turns"
+	"pando/store"
 )
 
 // quorumPatience is how long a snapshot waits to learn whether this member is up to date.
@@ -21,6 +24,10 @@ const quorumPatience = 2 * time.Second
 
 // tooSlow is the reason that the log gives for disconnecting a slow reader.
 const tooSlow = "it reads a snapshot too slowly"
+
+// errOnlyV2Keys refuses a snapshot that its owner would take for a backup.
+var errOnlyV2Keys = status.Error(codes.FailedPrecondition, "all keys of this cluster are in the v2 API, "+
+	"so a snapshot of the v3 API would have none of them: run `pando backup FILE`, which saves both")
 
 // Snapshot sends the database, and then its SHA-256. Without a quorum it sends what this member
 // has: that is when a snapshot is needed most.
@@ -32,7 +39,10 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	if !m.catchUp(ctx) && ctx.Err() == nil {
 		m.warnSeldom("sending a snapshot that no quorum has confirmed: it may lack the latest writes")
 	}
-	if m.options.Store.View().KeySpace().Nodes > 0 {
+	if hasKeys(m.options.Store.View().Root().Child(store.KeysPrefix[1:])) {
+		if !m.db.HasKeys() {
+			return errOnlyV2Keys
+		}
 		m.warnSeldom("the keys of the v2 API are not in a snapshot of the v3 API: pando backup FILE saves both")
 	}
 	image, err := m.reader.Image()
@@ -48,6 +58,17 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 		return asStatus(err)
 	}
 	return to.send(to.sum.Sum(nil))
+}
+
+// hasKeys reports whether a v2 directory has a key at any depth. Empty directories do not count,
+// because `pando lock` leaves one.
+func hasKeys(dir *store.Node) bool {
+	for child := range dir.Children() {
+		if !child.Dir() || hasKeys(child) {
+			return true
+		}
+	}
+	return false
 }
 
 // catchUp reports whether all acknowledged writes have been applied here, after a short wait.

@@ -28,7 +28,7 @@ func TestClientFindsItsMember(t *testing.T) {
 	a.start("--init")
 	a.write("/first")
 	a.Run("pando get /first; etcdctl get /first; pando get --v3 /first; pando backup copy; pando health; pando cluster-health")
-	a.Run(clientV3 + "get /first --keys-only -wfields; " + clientV3 + "snapshot save copy.db; " + clientV3 + "version")
+	a.Run(clientV3 + "put k v; " + clientV3 + "get /first --keys-only -wfields; " + clientV3 + "snapshot save copy.db; " + clientV3 + "version")
 	for _, lock := range []string{"pando lock /l -- env", clientV3 + "lock l -- env"} {
 		if out := a.Run(lock); strings.Contains(out, "root.key") {
 			t.Errorf("%s passes root's key on:\n%s", lock, out)
