@@ -32,6 +32,9 @@ func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err 
 		return raft.Bootstrap{}, err
 	}
 	s.founds = len(boot.Members) > 0
+	if err := s.checkOwnBackups(boot); err != nil {
+		return raft.Bootstrap{}, err
+	}
 	if s.founds {
 		s.warnOfOtherData()
 	} else {

@@ -114,6 +114,24 @@ func neighbours(cfg *config.Config) []string {
 	return datadir.Neighbours(cfg.DataDir)
 }
 
+// checkOwnBackups refuses a new cluster of one beside this member's backups, because clients would be
+// told that their keys do not exist. A member of a larger cluster, or one with --repair, may still
+// get its data from the others.
+func (s *Start) checkOwnBackups(boot raft.Bootstrap) error {
+	cfg := s.Config
+	if len(boot.Members) != 1 || cfg.Repair {
+		return nil
+	}
+	own, _ := autobackup.Newest(cfg.Backups.Dir, cfg.Name)
+	if own == "" {
+		return nil
+	}
+	return fmt.Errorf("a new, empty cluster would begin in %s, but this member has had data: its last "+
+		"scheduled backup is %s. If the data is elsewhere, mount its disk or name it with --data-dir. "+
+		"Otherwise `pando restore` that backup, or a later one of your own. To begin anew, move the "+
+		"backups away", cfg.DataDir, own)
+}
+
 // warnOfOtherData names data that the operator may have meant, when an empty cluster begins.
 func (s *Start) warnOfOtherData() {
 	cfg := s.Config
