@@ -39,6 +39,9 @@ type Restore struct {
 	// which the restored cluster has yet to reach is told to read again.
 	// The revision of the v3 API jumps as far, and earlier ones count as compacted.
 	Bump uint64
+	// BumpByDefault sets Bump to DefaultBump, unless File is from `etcdctl snapshot save`. Such a file
+	// keeps its revision, as with etcd's tools, so that hashes can be compared after a move.
+	BumpByDefault bool
 	// BumpRevision is how far the revision alone jumps, in place of Bump. As in etcdutl it goes together
 	// with MarkCompacted, by which the user confirms that earlier revisions cannot be read any more.
 	BumpRevision  uint64
@@ -55,6 +58,10 @@ type source struct {
 	// database writes the v3 half to a file, durably except for its name. It is nil if there is none.
 	database func(file string) error
 }
+
+// DefaultBump is more than most clusters write between two backups. It still leaves room for twenty
+// restores within the 32 bits in which old clients keep an index.
+const DefaultBump = 100_000_000
 
 // defaultToken is the default of the server's --initial-cluster-token.
 const defaultToken = "etcd-cluster"
@@ -138,6 +145,10 @@ func (r *Restore) restore(file string) error {
 	if err != nil {
 		return r.about(err)
 	}
+	raised := r.BumpByDefault && !isEtcdSnapshot(file)
+	if raised {
+		r.Bump = DefaultBump
+	}
 	var v3Users bool
 	found.database = noteUsers(r.bumped(s, found), &v3Users)
 	if len(r.Members) == 0 {
@@ -147,6 +158,9 @@ func (r *Restore) restore(file string) error {
 	}
 	if err != nil {
 		return err
+	}
+	if raised && r.Warnings != nil {
+		fmt.Fprintf(r.Warnings, "the index has jumped ahead by %d, so that clients read their keys again\n", r.Bump)
 	}
 	r.warnOfAccess(s.View(), v3Users)
 	return r.markSelfManaged(s.View())

@@ -225,7 +225,8 @@ func Restore(f *flags.Set) session.Action {
 	peers := f.String("initial-advertise-peer-urls", "", "`URLs` of this member; for a cluster of one they are enough.")
 	f.StringVar(&r.Token, "initial-cluster-token", "", "`Text` that makes the IDs of this cluster differ; the same for all members.")
 	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false, "Take a database without a hash, such as member/snap/db, or one with damaged values.")
-	f.Uint64Var(&r.Bump, "bump-index", 0, "Let all indexes and the v3 revision jump ahead by `N`: clients that still know later ones read again.")
+	f.Uint64Var(&r.Bump, "bump-index", 0, "Let all indexes and the v3 revision jump ahead by `N`, so that clients read again. "+
+		fmt.Sprintf("Default: %d, or 0 for a v3 snapshot.", backups.DefaultBump))
 	f.Uint64Var(&r.BumpRevision, "bump-revision", 0, "Let the v3 revision alone jump ahead by `N`. As in etcdutl, it needs --mark-compacted.")
 	f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Count all revisions before the jump as compacted: watches from there read again.")
 	return func(ctx context.Context, s *session.Session, words []string) error {
@@ -248,6 +249,7 @@ func Restore(f *flags.Set) session.Action {
 		if bucket != nil {
 			return restoreBucket(ctx, s.Console, bucket, at, r)
 		}
+		r.BumpByDefault = !s.Given["bump-index"]
 		if err := r.Run(); err != nil {
 			return exit.Failed(err)
 		}
