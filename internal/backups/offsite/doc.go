@@ -21,6 +21,7 @@
 //	secrets.go      the keys and the credentials
 //	store.go        what a store has to do, and a directory as one
 //	s3.go           S3 as a store
+//	proof.go        which responses count as those of a store
 //	bucket.go       encrypted objects that state their names
 //	upload.go       an object on its way to the store
 //	format.go       the names and the contents of a chain's objects

@@ -50,15 +50,18 @@ func newS3(l location) (*s3, error) {
 	if err != nil {
 		return nil, err
 	}
+	transport := newTransport(min(10*l.every, 30*time.Second))
 	who := credentials.New(staticCredentials{})
 	if l.parameters.Get("auth") == "role" {
-		who = credentials.NewIAM(variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"))
+		who = credentials.New(roleCredentials{&credentials.IAM{
+			Endpoint: variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"), Client: &http.Client{Transport: transport},
+		}})
 	}
 	options := minio.Options{
 		Creds: who, Secure: endpoint.Scheme == "https",
 		Region:       cmp.Or(l.parameters.Get("region"), variable("AWS_REGION", "AWS_DEFAULT_REGION")),
 		BucketLookup: addressings[l.parameters.Get("addressing")],
-		Transport:    newTransport(min(10*l.every, 30*time.Second)),
+		Transport:    provingTransport{transport},
 		MaxRetries:   1,
 	}
 	s := &s3{bucket: l.bucket, prefix: strings.TrimLeft(l.prefix+"/", "/")}
@@ -141,6 +144,8 @@ func (s *s3) explain(err error) error {
 		return nil
 	case errors.Is(err, errNoCredentials), errors.Is(err, errEndlessListing):
 		return &storeError{err, true}
+	case errors.Is(err, errNotAStore), errors.Is(err, errNoRole):
+		return &storeError{err, false}
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return &storeError{errUnknownCA, false}
 	case code == "":
@@ -184,6 +189,9 @@ func (s *s3) list(ctx context.Context, folder, after string) (names []string, er
 	for object := range s.client.ListObjectsIter(ctx, s.bucket, options) {
 		if object.Err != nil {
 			return nil, s.explain(cmp.Or(context.Cause(ctx), object.Err))
+		}
+		if !strings.HasPrefix(object.Key, prefix) {
+			return nil, s.explain(fmt.Errorf("a listing has names from outside %s, so %w", prefix, errNotAStore))
 		}
 		if seen[object.Key] {
 			step()

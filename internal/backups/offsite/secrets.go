@@ -118,6 +118,20 @@ func (staticCredentials) RetrieveWithCredContext(*credentials.CredContext) (cred
 	return v, nil
 }
 
+var errNoRole = errors.New("the provider of the machine's role has responded without credentials")
+
+// roleCredentials asks the cloud provider. The library would take any JSON for credentials, and then
+// send its requests unsigned.
+type roleCredentials struct{ *credentials.IAM }
+
+func (r roleCredentials) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
+	v, err := r.IAM.RetrieveWithCredContext(c)
+	if err == nil && (v.AccessKeyID == "" || v.SecretAccessKey == "") {
+		return v, errNoRole
+	}
+	return v, err
+}
+
 // section returns the values of one profile in a credentials file.
 func section(lines []string, profile string) map[string]string {
 	values, inside := map[string]string{}, false
