@@ -40,7 +40,7 @@ type leader struct {
 	first     uint64          // the number of this term's first chain
 	begun     string          // the name of its last chain
 	rounds    int
-	outranked map[string]bool // the marks of the other clusters whose chains it has outranked
+	outranked map[string]bool // the marks of the clusters whose chains it has outranked
 }
 
 // openChain is a chain that this leader has begun.
@@ -216,17 +216,30 @@ func (l *leader) checkStored(ctx context.Context, c *openChain) error {
 	return err
 }
 
-// outrank asks for a chain if the newest one is another cluster's. The timelines then alternate, so
-// a restore of the latest state is refused, and does not give the other's data. It does so once for
-// each cluster, or two would take turns for ever.
+// outrank asks for a chain if the newest one is not this leader's.
+//
+// If that chain is another cluster's, the timelines then alternate, so a restore of the latest state
+// is refused, and does not give the other's data. That happens once for each cluster, or two would
+// take turns for ever. An overlooked chain has no writer any more, so it is always outranked.
 func (l *leader) outrank(chains []*chain) {
 	if len(chains) == 0 || l.drafting { // the draft may have a lower number
 		return
 	}
-	if mark := chains[0].mark; mark != l.o.Mark() && !l.outranked[mark] {
-		l.outranked[mark] = true
+	switch newest := chains[0]; {
+	case newest.name == l.begun:
+	case l.hasOverlooked(newest):
+		l.askForChain()
+	case !l.outranked[newest.mark]:
+		l.outranked[newest.mark] = true
 		l.askForChain()
 	}
+}
+
+// hasOverlooked reports whether a chain of this cluster is older than this leader's last chain. If its
+// number is higher nonetheless, an incomplete listing has hidden it, and a restore would prefer it.
+func (l *leader) hasOverlooked(c *chain) bool {
+	last := parseChain(l.begun)
+	return last != nil && c.mark == last.mark && c.begun.Before(last.begun)
 }
 
 // listChains reports the chains that have appeared since this leader first looked. A deposed
@@ -240,7 +253,7 @@ func (l *leader) listChains(ctx context.Context, from string) ([]*chain, error) 
 		l.first = nextNumber(chains)
 	}
 	for _, c := range chains {
-		ours := c.mark == l.o.Mark() && (c.number <= l.first || c.name == l.begun)
+		ours := c.mark == l.o.Mark() && (c.number <= l.first || c.name == l.begun || l.hasOverlooked(c))
 		if l.known != nil && !l.known[c.name] && !ours {
 			l.countFailure(stepConflict)
 			l.o.Logger.Error("another cluster writes its backups to this URL: stop the one that should "+
