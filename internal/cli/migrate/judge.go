@@ -64,6 +64,10 @@ func judgeSettings(f Facts) Verdict {
 		v.Add(f.Self().Name, "keeps v2 keys in v3's key space (--experimental-enable-v2v3), where Pando does not serve them",
 			"Export those keys, remove the flag, and import the keys after the move")
 	}
+	if f.Config != nil && f.Config.ForceNewCluster && len(f.Members) != 1 {
+		v.Add(f.Self().Name, "has --force-new-cluster, so its next start would remove all other members",
+			"Remove that setting")
+	}
 	for _, m := range f.Members {
 		for _, text := range m.PeerURLs {
 			if _, err := url.Parse(text); err != nil && len(f.Members) > 1 {
