@@ -82,8 +82,16 @@ func MigrateCheck(f *flags.Set) session.Action {
 		case report.Move == migrate.Unknown:
 			return &exit.Error{Status: exit.StatusUnreachable}
 		}
-		return nil
+		return failOnObstacles(report.Verdict)
 	}
+}
+
+// failOnObstacles keeps a playbook from stopping the next member. The obstacles are printed already.
+func failOnObstacles(v migrate.Verdict) error {
+	if len(v.Obstacles) > 0 {
+		return &exit.Error{Status: exit.StatusRefused}
+	}
+	return nil
 }
 
 // isEtcdSetting reports whether a variable shows that the check was given a member's settings. The data

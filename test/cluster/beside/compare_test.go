@@ -104,7 +104,7 @@ func TestComparisonFindsDifferences(t *testing.T) {
 				b.MustPut(fmt.Sprint("/k", i), "right")
 			}
 			b.Stop()
-			run(t, 0, "migrate status --endpoints "+a.Endpoint, "m1 were not compared: no answer")
+			run(t, 4, "migrate status --endpoints "+a.Endpoint, "m1 were not compared: no answer")
 			content.ChangeSnapshot(t, b.Dir, c.change)
 			b.Start()
 			g.Settle()

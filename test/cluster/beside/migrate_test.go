@@ -34,7 +34,7 @@ func TestMoveBeginsAtTheMemberThatIsDown(t *testing.T) {
 	g.agree()
 	c.Stop()
 	g.put(a, "k", "1")
-	run(t, 0, "migrate check --endpoints "+a.Endpoint, "not ready for its live move", "Next: start pando on "+c.Name+" ")
+	run(t, 4, "migrate check --endpoints "+a.Endpoint, "not ready for its live move", "Next: start pando on "+c.Name+" ")
 	run(t, 2, "migrate check --endpoints "+c.Endpoint, "give its --data-dir")
 	start(c, g.pando)
 	g.exchange(b, g.pando)
@@ -71,7 +71,7 @@ func TestCommands(t *testing.T) {
 		t.Errorf("kept: %v", kept)
 	}
 	b.Stop()
-	run(t, 0, "migrate status"+all, "m1 were not compared: no answer")
+	run(t, 4, "migrate status"+all, "m1 were not compared: no answer")
 	start(b, g.pando)
 	run(t, 0, "migrate status"+all, "All members run Pando")
 	run(t, 0, "migrate finish"+all, "has finished the move")
@@ -88,6 +88,6 @@ func TestThroughPublishedPorts(t *testing.T) {
 	run(t, 2, "migrate check --endpoints "+a.Endpoint, "no verdict", "m1 could not be asked", "m2 could not be asked", "in the members' network")
 	run(t, 0, "migrate check"+all, "can move live")
 	g.exchange(a, g.pando)
-	run(t, 0, "migrate status --endpoints "+a.Endpoint, "m0 were not compared", "m1 were not compared", "m2 were not compared")
+	run(t, 4, "migrate status --endpoints "+a.Endpoint, "m0 were not compared", "m1 were not compared", "m2 were not compared")
 	run(t, 0, "migrate status"+all, "agree on m0, m1 and m2")
 }

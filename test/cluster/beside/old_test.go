@@ -146,7 +146,7 @@ func TestOldEtcdWithV3MovesStopped(t *testing.T) {
 		g.agreeInV2()
 		c.Stop()
 		g.put(a, "k", "1")
-		run(t, 0, "migrate check --endpoints "+a.Endpoint, "not ready for its stopped move", "has v3 keys")
+		run(t, 4, "migrate check --endpoints "+a.Endpoint, "not ready for its stopped move", "has v3 keys")
 		launch(c, g.pando) // its directory lacks the key
 		c.Process().Exits(t, 1, "has v3 keys")
 		start(c, g.etcd)

@@ -44,7 +44,7 @@ type move struct {
 	peerTLS  func(*testing.T) (flags []string)
 
 	member, obstacle string // a text of the obstacle that names this member; "" if the verdict is "go on"
-	exit             int
+	exit             int    // if it is not the usual 4 of an obstacle
 }
 
 var moves = map[string]move{
@@ -142,6 +142,9 @@ func (m move) judge(t *testing.T, endpoint string, settings []string) {
 	}
 	text, exit := server.TryPando(t, args...)
 	invites := strings.Contains(text, m.goOn())
+	if m.obstacle != "" {
+		m.exit = cmp.Or(m.exit, 4)
+	}
 	if exit != m.exit || invites != (m.obstacle == "") || !strings.Contains(text, m.obstacle) {
 		t.Fatalf("status %d:\n%s", exit, text)
 	}

@@ -76,7 +76,7 @@ func TestFailingHealthStaysAnObstacle(t *testing.T) {
 					}
 				})
 			})
-			clitest.Says(t, 0, clitest.At(endpoint, "migrate status --timeout 3s"), "m2 is not healthy: /health does not respond", "Do not continue")
+			clitest.Says(t, 4, clitest.At(endpoint, "migrate status --timeout 3s"), "m2 is not healthy: /health does not respond", "Do not continue")
 		})
 	}
 }
