@@ -107,7 +107,7 @@ func TestBothAPIsOffline(t *testing.T) {
 				file, restored := newPath(t), newPath(t)
 				pando(t, "--endpoints", s.Endpoint, "backup", file)
 				want.inspectedIn(t, file)
-				pando(t, "restore", file, "--data-dir", restored)
+				pando(t, "restore", file, "--data-dir", restored, "--bump-index", "0")
 				want.servedBy(t, server.Options{Dir: restored})
 			}
 			refused(t, "its member is running", "restore", s.Dir, "--data-dir", newPath(t))
@@ -118,7 +118,7 @@ func TestBothAPIsOffline(t *testing.T) {
 			want.inspectedIn(t, s.Dir)
 			pando(t, "backup", "--with-v3", "--data-dir", s.Dir, "--backup-dir", killed)
 			restored := newPath(t)
-			pando(t, "restore", s.Dir, "--data-dir", restored)
+			pando(t, "restore", s.Dir, "--data-dir", restored, "--bump-index", "0")
 			want.servedBy(t, server.Options{Dir: restored})
 			if after, _ := os.ReadFile(database); string(after) != string(before) {
 				t.Error("the original database has changed")

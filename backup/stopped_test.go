@@ -27,7 +27,7 @@ import (
 func restoreDir(t *testing.T, dir string, flags ...string) string {
 	t.Helper()
 	before, to := server.Checksums(t, dir), newPath(t)
-	pando(t, append([]string{"restore", dir, "--data-dir", to}, flags...)...)
+	pando(t, append([]string{"restore", dir, "--data-dir", to, "--bump-index", "0"}, flags...)...)
 	if !maps.Equal(before, server.Checksums(t, dir)) {
 		t.Errorf("%s has changed", dir)
 	}

@@ -124,7 +124,7 @@ func TestAFollowerEndsOnTheLastValue(t *testing.T) {
 	f.loads("behind the history")
 
 	release = f.holdAt(leader, key, "lost by the restore")
-	c.Restore(backup)
+	c.Restore(backup, "--bump-index", "0")
 	release()
 	f.loads("backed up")
 	put(t, c.AwaitLeader(), key, "last")

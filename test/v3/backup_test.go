@@ -69,14 +69,14 @@ func TestBackupHasBothAPIs(t *testing.T) {
 		}
 	}
 	dir := filepath.Join(t.TempDir(), "one")
-	server.Pando(t, "restore", file, "--data-dir", dir)
+	server.Pando(t, "restore", file, "--data-dir", dir, "--bump-index", "0")
 	one := start(t, dir)
 	check(one)
 	one.Kill()
 	check(start(t, dir))
 
 	restored := cluster.New(t, cluster.Options{Size: 3, Direct: true, Args: []string{"--enable-v3"}})
-	restored.Restore(file)
+	restored.Restore(file, "--bump-index", "0")
 	for _, m := range restored.Members() {
 		check(m.Process())
 	}

@@ -52,7 +52,7 @@ func TestScheduledBackups(t *testing.T) {
 
 	expect("another key", true)(server.Put(t, s.Endpoint, "/last", "1"), nil)
 	restored := t.TempDir()
-	server.Pando(t, "restore", files[1], "--data-dir", restored)
+	server.Pando(t, "restore", files[1], "--data-dir", restored, "--bump-index", "0")
 	s = start(t, restored)
 	if got := everything(t, connect(t, s)); got != want {
 		t.Errorf("restored: %s\nwant: %s", got, want)

@@ -273,7 +273,7 @@ func (l *life) restoreManaged(oldCA bool) {
 // foundRestored is found from the backup. The old cluster's CA is trusted, and in old's directory.
 func (l *life) foundRestored(old *member, trusted *x509.CertPool, oldCA bool) {
 	first := l.members[0]
-	err := l.command(current, "restore", l.backup.file, "--data-dir", first.Dir)
+	err := l.command(current, "restore", l.backup.file, "--data-dir", first.Dir, "--bump-index", "0")
 	if oldCA {
 		err = errors.Join(err, os.MkdirAll(first.pki(""), 0o700),
 			os.Link(old.pki("ca.crt"), first.pki("ca.crt")), os.Link(old.pki("ca.key"), first.pki("ca.key")))

@@ -176,7 +176,7 @@ func (l *life) restore() {
 	}
 	l.beginRestored(len(l.members) > 1)
 	for _, m := range l.members {
-		err := l.command(current, "restore", l.backup.file, "--data-dir", m.Dir, "--name", m.Name,
+		err := l.command(current, "restore", l.backup.file, "--data-dir", m.Dir, "--name", m.Name, "--bump-index", "0",
 			"--initial-cluster", l.cluster.InitialCluster(), "--initial-cluster-token", cluster.Token)
 		if err != nil {
 			l.t.Fatal(err)
