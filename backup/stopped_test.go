@@ -164,9 +164,9 @@ func TestPackedBackupsAndPipes(t *testing.T) {
 	pando(t, "--endpoints", s.Endpoint, "backup", filepath.Join(dir, "b"))
 	must.Succeed(t, server.Etcdctl(t, "--endpoints", s.Endpoint, "snapshot", "save", filepath.Join(dir, "db")).Run())
 	for _, c := range []struct{ script, says string }{
-		{`gzip -k b db; $0 restore b.gz --data-dir gz`, "restored to"},
-		{`cat b | $0 restore - --data-dir in && cmp {gz,in}/restore.snap`, "restored to"},
-		{`$0 restore <(cat b.gz) --data-dir pipe && cmp {gz,pipe}/restore.snap`, "restored to"},
+		{`gzip -k b db; $0 restore b.gz --data-dir gz --bump-index 0`, "restored to"},
+		{`cat b | $0 restore - --data-dir in --bump-index 0 && cmp {gz,in}/restore.snap`, "restored to"},
+		{`$0 restore <(cat b.gz) --data-dir pipe --bump-index 0 && cmp {gz,pipe}/restore.snap`, "restored to"},
 		{`$0 restore - --data-dir v3 <db.gz`, "a snapshot of the v3 API"},
 		{`cmp <($0 inspect b) <($0 inspect b.gz) && cat b | $0 inspect -`, "v3: revision="},
 		{`$0 --endpoints $1 undo /s --from b.gz --yes`, "nothing to do"},
