@@ -115,7 +115,7 @@ func treeCommands() []*command {
 			rules:   []rule{needs("--prune", "--force"), ignores("takes its clusters from its arguments", clusterFlags...)},
 			example: "pando mirror --prune http://10.0.0.1:2379/config http://10.1.0.1:2379/config"},
 		{name: "share", words: "[DIR]", about: "let a directory belong to both APIs; without one, show who uses which", define: treecmd.Share, long: true,
-			rules:   []rule{needs("DIR", "--keep"), needs("--keep", "--force")},
+			rules:   []rule{needs("DIR", "--keep"), needs("--keep", "--force"), excludes("--end", "--force")},
 			example: "pando share /service\npando share --end /service"},
 		{name: "completion", words: "bash|zsh|fish", about: "print what a shell needs to complete commands and keys", define: noFlags(completion),
 			rules:   []rule{offline},

@@ -80,13 +80,6 @@ var jobs = []job{
 	{line: "migrate finish", at: "migration", v2Only: true},
 }
 
-// readOnly are the commands that change nothing and run no program.
-var readOnly = []string{
-	"get", "ls", "watch", "tree", "du", "diff", "inspect", "dump-log", "completion", "cluster-health", "status",
-	"history", "top", "migrate check", "migrate status", "member list", "user list", "user get", "role list",
-	"role get", "auth status",
-}
-
 // mishap is something that goes wrong, or is unusual, while a command runs.
 type mishap struct {
 	name    string
@@ -112,8 +105,8 @@ var mishaps = []mishap{
 func TestEveryCommandHasItsMishaps(t *testing.T) {
 	for _, name := range ctl.Names() {
 		hasJob := slices.ContainsFunc(jobs, func(j job) bool { return strings.HasPrefix(j.line+" ", name+" ") })
-		if hasJob == slices.Contains(readOnly, name) {
-			t.Errorf("%s has to be either in jobs or in readOnly", name)
+		if hasJob == slices.Contains(clitest.ReadOnly, name) {
+			t.Errorf("%s has to be either in jobs or in clitest.ReadOnly", name)
 		}
 	}
 }
