@@ -95,8 +95,8 @@ func treeCommands() []*command {
 			example: "pando backup /var/backups/pando/ --keep 7\npando backup - | ssh backup@host 'cat > pando.snap'"},
 		{name: "restore", words: "FILE|DIR|URL", about: "make a member of a new cluster from a backup or a stopped member", define: backupcmd.Restore, long: true,
 			rules: []rule{offline},
-			example: "pando restore pando.snap --data-dir /var/lib/pando --bump-index 1000000000\n" +
-				"pando restore /var/lib/pando/.keep/old --data-dir /var/lib/pando --bump-index 1000000000\n" +
+			example: "pando restore pando.snap --data-dir /var/lib/pando\n" +
+				"pando restore /var/lib/pando/.keep/old --data-dir /var/lib/pando\n" +
 				"pando restore pando.snap --data-dir /var/lib/pando --name n1 --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380"},
 		{name: "inspect", words: "FILE|DIR|URL", about: "say what a backup or a data directory holds", define: backupcmd.Inspect, long: true,
 			rules: []rule{offline}},
