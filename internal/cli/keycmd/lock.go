@@ -39,13 +39,13 @@ func Lock(f *flags.Set) session.Action {
 		}
 		waiting, cancel := ctx, context.CancelFunc(func() {})
 		if patience > 0 {
-			waiting, cancel = context.WithTimeoutCause(ctx, time.Duration(patience), errNotInTime)
+			waiting, cancel = context.WithTimeoutCause(ctx, time.Duration(patience), errTimeout)
 		}
 		defer cancel()
 		l, err := c.Lock(waiting, words[0], client.LockOptions{TTL: time.Duration(ttl), Holders: *holders})
 		switch {
-		case errors.Is(err, errNotInTime):
-			return &exit.Error{Status: statusNotInTime, Text: exit.Text(err)}
+		case errors.Is(err, errTimeout) && !v3conn.Unavailable(err):
+			return &exit.Error{Status: statusNotInTime, Text: exit.Prefix + "the lock was not free in time"}
 		case err != nil:
 			return unreachable(err)
 		}
@@ -57,7 +57,7 @@ func Lock(f *flags.Set) session.Action {
 	}
 }
 
-var errNotInTime = errors.New("the lock was not free in time")
+var errTimeout = errors.New("--timeout has passed")
 
 func unreachable(err error) error {
 	var known *exit.Error
