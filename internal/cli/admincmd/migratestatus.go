@@ -46,7 +46,7 @@ func MigrateStatus(ctx context.Context, s *session.Session, _ []string) error {
 	if err == nil && m.differs() {
 		return &exit.Error{Status: exit.StatusUnhealthy}
 	}
-	return err
+	return cmp.Or(err, failOnObstacles(m.Verdict))
 }
 
 // MigrateFinish ends a live move, after which no etcd can be a member.
