@@ -168,13 +168,16 @@ type Mirror struct {
 // Its nodes have the keys of the destination. One goroutine uses it.
 type Replica interface {
 	// Track is called for each node of the source during a copy, whether it is written or not.
+	// It may give the node a lease.
 	Track(ctx context.Context, n *client.Node) error
+	// Found is called for each node of the destination during a copy.
+	Found(n *client.Node)
 	// Write writes the differences that a copy has found.
 	Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error
 	// Repeat writes events. It leaves out what is there already, so that two mirrors in opposite
 	// directions come to rest. After a failure the caller tries again with those not yet written.
 	Repeat(ctx context.Context, writes []Write) (written int, err error)
-	// Refresh prolongs what lives on at the source. It is called every second.
+	// Refresh prolongs what lives on at the source. It is called several times a second.
 	Refresh(ctx context.Context) error
 }
 
