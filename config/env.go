@@ -86,10 +86,7 @@ func (f *flags) setFromVariable(fl *flag.Flag, name, value string) error {
 	if err := fl.Value.Set(bare); err != nil {
 		return refuse("invalid value for %s: %s", name, withoutValue(err, value))
 	}
-	shown := Redacted(bare)
-	if slices.Contains([]string{"join", "auth-token", "backup-key", "backup-url"}, fl.Name) { // people put secrets there
-		shown = hidden
-	}
+	shown := shownValue(fl.Name, bare)
 	if own, isEtcd := strings.CutPrefix(name, etcdPrefix); isEtcd {
 		f.info("recognized and used environment variable %s=%s (%s%s would be used before it)", name, shown, ownPrefix, own)
 	} else {
