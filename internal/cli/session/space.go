@@ -147,6 +147,10 @@ func (s *Session) Remote(text string) (c *client.Client, dir string, err error) 
 	if len(endpoints) == 0 {
 		return nil, "", errors.New("there is no URL in it")
 	}
+	if _, err := url.Parse(endpoints[len(endpoints)-1]); err != nil && strings.Contains(dir, "@") {
+		// The error would quote the beginning of a password that has a slash.
+		return nil, "", errors.New("it is not a URL; percent-encode special characters in its password")
+	}
 	if dir != "" {
 		dir = s.CleanName("/" + dir)
 	}

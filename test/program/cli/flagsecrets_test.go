@@ -54,6 +54,15 @@ func TestEndpointWithASlashInItsPasswordIsRefused(t *testing.T) {
 	}
 }
 
+func TestOtherClustersMalformedURLShowsNoPassword(t *testing.T) {
+	t.Parallel()
+	at := "http://me:s3cret/x@" + server.FreeAddr(t)
+	out, status := server.TryPando(t, "mirror", at+"/a", at+"/b")
+	if status == 0 || strings.Contains(out, "s3cret") {
+		t.Errorf("want a failure without the password, got status %d:\n%s", status, out)
+	}
+}
+
 func TestLogOutputMayBeAFileURL(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "log")
