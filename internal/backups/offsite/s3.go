@@ -53,9 +53,7 @@ func newS3(l location) (*s3, error) {
 	transport := newTransport(min(10*l.every, 30*time.Second))
 	who := credentials.New(staticCredentials{})
 	if l.parameters.Get("auth") == "role" {
-		who = credentials.New(roleCredentials{&credentials.IAM{
-			Endpoint: variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"), Client: &http.Client{Transport: transport},
-		}})
+		who = credentials.New(newRoleCredentials(transport))
 	}
 	options := minio.Options{
 		Creds: who, Secure: endpoint.Scheme == "https",

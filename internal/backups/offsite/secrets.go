@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -123,6 +124,15 @@ var errNoRole = errors.New("the provider of the machine's role has responded wit
 // roleCredentials asks the cloud provider. The library would take any JSON for credentials, and then
 // send its requests unsigned.
 type roleCredentials struct{ *credentials.IAM }
+
+// newRoleCredentials follows no redirect, because a request to the provider may carry a token.
+func newRoleCredentials(transport http.RoundTripper) roleCredentials {
+	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return roleCredentials{&credentials.IAM{
+		Endpoint: variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"),
+		Client:   &http.Client{Transport: transport, CheckRedirect: stay},
+	}}
+}
 
 func (r roleCredentials) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	v, err := r.IAM.RetrieveWithCredContext(c)
