@@ -74,7 +74,7 @@ func TestStatusBehindALoadBalancer(t *testing.T) {
 	expect := func(want int, text string, flags ...string) {
 		t.Helper()
 		server.Eventually(t, "the exit status", func() error {
-			out, status := server.TryPando(t, append([]string{"status", "--timeout", "1h", "--endpoints", s.Endpoint}, flags...)...)
+			out, status := server.TryPando(t, append([]string{"--timeout", "1h", "--endpoints", s.Endpoint, "status"}, flags...)...)
 			if status != want || !strings.Contains(out, text) {
 				return fmt.Errorf("%v: exit status %d:\n%s", flags, status, out)
 			}

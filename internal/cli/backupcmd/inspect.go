@@ -28,6 +28,9 @@ func Inspect(f *flags.Set) session.Action {
 		if len(words) != 1 || *depth < 0 {
 			return exit.Usage("Error:  a file of `pando backup` or `etcdctl snapshot save`, or a data directory, is required, and a --depth of at least 0")
 		}
+		if info, err := os.Stat(words[0]); dir.WALDir != "" && (err != nil || !info.IsDir()) {
+			return exit.Usage("Error:  --wal-dir has no effect without a data directory")
+		}
 		bucket, at, err := source.Open(words[0])
 		if err != nil {
 			return err
