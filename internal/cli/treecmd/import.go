@@ -43,9 +43,6 @@ func Import(f *flags.Set) session.Action {
 		if err := i.checkLegacy(s.Console, words); err != nil {
 			return err
 		}
-		if i.force && !i.prune {
-			return exit.Usage("Error:  --force is for --prune")
-		}
 		name := "-"
 		if len(words) > 0 {
 			name = words[0]

@@ -39,9 +39,6 @@ func Mirror(f *flags.Set) session.Action {
 		if len(words) != 2 {
 			return exit.Usage("Error:  a source and a destination are required, such as http://A:2379,http://B:2379/config http://C:2379/config")
 		}
-		if *force && !*prune {
-			return exit.Usage("Error:  --force needs --prune")
-		}
 		m := mirroring{
 			s: s, once: *once, prune: *prune, force: *force, from: side{name: "source"}, to: side{name: "destination"},
 		}

@@ -28,9 +28,6 @@ func Share(f *flags.Set) session.Action {
 		if len(words) > 1 || *end && len(words) == 0 {
 			return exit.Usage("Error:  a directory is required")
 		}
-		if *force && (*keep == "" || *end) {
-			return exit.Usage("Error:  --force is for a share that begins with --keep")
-		}
 		c, err := s.Connect(ctx)
 		if err != nil {
 			return err
