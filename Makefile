@@ -246,6 +246,10 @@ docs: ## the tables of docs/reference/settings.md and docs/reference/metrics.md,
 	cp docs/alerts.yml packaging/helm/pando/
 	go test -count=1 -vet=off -p 1 -run TestReferencePage ./config ./metrics ./proxy -rewrite
 
+.PHONY: fixture
+fixture: ## records what the earlier RELEASE stores, in test/harness/fixtures
+	go test -tags long,full -count=1 -run TestRecord ./test/data/formats -record '$(or $(RELEASE),$(error name a RELEASE))'
+
 .PHONY: pictures
 pictures: ## the pictures of the web page in docs/images
 	PANDO_TEST_PICTURES=$(CURDIR)/docs/images go test -tags long,full -count=1 -run 'TestPictures|TestSlowMember' ./test/program/browser
