@@ -2,7 +2,9 @@ package admincmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 
 	"pando/client"
 	"pando/internal/cli/console"
@@ -14,26 +16,61 @@ import (
 // AuthEnable turns authentication on in one API.
 func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
 	return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c keyspace.Accounts) error {
-		return acknowledge(s.Console, enableAuth(ctx, s.Console, c), "Authentication Enabled")
+		if s.Etcdctl || s.V3 { // etcdctl keeps etcd's guest, and v3 has no guest
+			return acknowledge(s.Console, c.EnableAuth(ctx), authEnabled)
+		}
+		return acknowledge(s.Console, enableWithoutGuests(ctx, s.Console, c), authEnabled)
 	})
 }
 
-// enableAuth switches v2's passwords on, and says what clients without one may still do. The role
-// guest is read first, because afterwards that takes a password.
-func enableAuth(ctx context.Context, con *console.Console, c keyspace.Accounts) error {
-	open := client.Grants{Read: []string{"/*"}, Write: []string{"/*"}} // of the guest that the server makes
-	if con.Etcdctl || con.V3 {
-		return c.EnableAuth(ctx) // scripts compare etcdctl's output, and v3 has no guest
+const authEnabled = "Authentication Enabled"
+
+// enableWithoutGuests switches v2's passwords on, and says what clients without a password may do.
+func enableWithoutGuests(ctx context.Context, con *console.Console, c keyspace.Accounts) error {
+	enabled, err := c.AuthEnabled(ctx)
+	if err != nil {
+		return err
 	}
-	if guest, err := c.Role(ctx, "guest"); err == nil {
-		open = guest.Permissions.KV
+	if enabled {
+		return c.EnableAuth(ctx) // the server says why it refuses
 	}
-	err := c.EnableAuth(ctx)
-	if err == nil && len(open.Read)+len(open.Write) > 0 {
-		fmt.Fprintf(con.Err, "Clients without a password have the role guest, and may still read %q and write %q.\n"+
-			"To keep them out: pando --username root role remove guest\n", open.Read, open.Write)
+	open, err := ensureGuest(ctx, c)
+	if err != nil {
+		return err
 	}
-	return err
+	if err := c.EnableAuth(ctx); err != nil {
+		return err
+	}
+	if len(open.Read)+len(open.Write) == 0 {
+		fmt.Fprintln(con.Err, "Clients without a password are now shut out of the v2 keys.\n"+
+			"To let them read: pando --username root role grant guest --path '/*' --read")
+		return nil
+	}
+	fmt.Fprintf(con.Err, "Clients without a password have the role guest, and may still read %q and write %q.\n"+
+		"To keep them out: pando --username root role remove guest\n", open.Read, open.Write)
+	return nil
+}
+
+// ensureGuest returns the permissions of the role guest. It creates a missing role without any
+// permission, because the server would create that role with all permissions.
+func ensureGuest(ctx context.Context, c keyspace.Accounts) (client.Grants, error) {
+	guest, err := c.Role(ctx, "guest")
+	if !isNotFound(err) {
+		return guest.Permissions.KV, err
+	}
+	_, err = c.User(ctx, "root")
+	if isNotFound(err) { // a command that is bound to fail leaves no role behind
+		return client.Grants{}, errors.New("auth: No root user available, please create one")
+	}
+	if err != nil {
+		return client.Grants{}, err
+	}
+	return client.Grants{}, c.AddRole(ctx, "guest")
+}
+
+func isNotFound(err error) bool {
+	refusal, ok := errors.AsType[*client.Error](err)
+	return ok && refusal.Status == http.StatusNotFound
 }
 
 // AuthDisable turns authentication off in one API.
@@ -52,7 +89,7 @@ func AuthStatus(ctx context.Context, s *session.Session, words []string) error {
 		}
 		line := "Authentication Disabled"
 		if enabled {
-			line = "Authentication Enabled"
+			line = authEnabled
 		}
 		return s.ShowLine(output.Object{"enabled": enabled}, line)
 	})

@@ -38,6 +38,7 @@ func TestStatusNotesOversights(t *testing.T) {
 	all[2].Launch("--enable-v2=false")
 	server.Pando(t, "--endpoints", all[0].Endpoint, "--no-sync", "user", "add", "root:secret")
 	server.Pando(t, "--endpoints", all[0].Endpoint, "--no-sync", "auth", "enable")
+	server.Pando(t, "--endpoints", all[0].Endpoint, "--no-sync", "-u", "root:secret", "role", "grant", "guest", "--path", "/*", "--rw")
 	awaitStatus(t, all[0].Endpoint, "Note: m2 does not serve the v2 API", "Note: Anybody may write")
 }
 

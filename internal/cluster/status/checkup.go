@@ -79,7 +79,7 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	return now
 }
 
-// guestWritesAll reports whether v2 has passwords that protect no key, as it has after `auth enable`.
+// guestWritesAll reports whether v2 has passwords that protect no key, as it has after `etcdctl auth enable`.
 func (r *Reporter) guestWritesAll() bool {
 	v := r.Member.View()
 	if !v.AuthEnabled() {
