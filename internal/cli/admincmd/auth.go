@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 
 	"pando/client"
 	"pando/internal/cli/console"
@@ -15,8 +16,11 @@ import (
 
 // AuthEnable turns authentication on in one API.
 func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
+	if s.Etcdctl && len(words) == 0 {
+		return enableAsEtcdctl(ctx, s)
+	}
 	return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c keyspace.Accounts) error {
-		if s.Etcdctl || s.V3 { // etcdctl keeps etcd's guest, and v3 has no guest
+		if s.V3 { // v3 has no guest
 			return acknowledge(s.Console, c.EnableAuth(ctx), authEnabled)
 		}
 		return acknowledge(s.Console, enableWithoutGuests(ctx, s.Console, c), authEnabled)
@@ -24,6 +28,31 @@ func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
 }
 
 const authEnabled = "Authentication Enabled"
+
+// enableAsEtcdctl switches v2's passwords on, with etcd's role guest. Without ETCDCTL_API, the command
+// means v3 in etcdctl 3.4 and later, so it must not succeed while the v3 keys stay open.
+func enableAsEtcdctl(ctx context.Context, s *session.Session) error {
+	const advice = "To protect the v3 keys, run `user add root` and `auth enable` with ETCDCTL_API=3"
+	c, err := s.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	openV3, usesV2 := s.OpenKeys(ctx, c) // afterwards, a shared directory would make the server refuse this check
+	mayMeanV3 := openV3 && os.Getenv("ETCDCTL_API") == ""
+	if mayMeanV3 && !usesV2 {
+		return errors.New("authentication was not enabled: this command protects only the v2 API, but all keys are in v3. " +
+			advice + ". To protect only v2, set ETCDCTL_API=2")
+	}
+	if err := acknowledge(s.Console, c.EnableAuth(ctx), authEnabled); err != nil || !openV3 {
+		return err
+	}
+	const stillOpen = "this protects only the v2 API. Anybody can still read and write the v3 keys. " + advice + " and --user root"
+	if mayMeanV3 {
+		return errors.New(stillOpen)
+	}
+	fmt.Fprintln(s.Err, "note:", stillOpen)
+	return nil
+}
 
 // enableWithoutGuests switches v2's passwords on, and says what clients without a password may do.
 func enableWithoutGuests(ctx context.Context, con *console.Console, c keyspace.Accounts) error {

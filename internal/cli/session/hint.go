@@ -228,22 +228,3 @@ func (s *Session) hintAtOpenAPI(ctx context.Context, cfg client.Config, failed *
 			"See `pando auth enable%s` and docs/security.md\n", name, flag)
 	}
 }
-
-// hintAtOpenKeys is for `etcdctl auth enable`, which means v3 in etcd's own client. It looks for v3
-// keys before the command, because afterwards a shared directory would make the server refuse.
-func (s *Session) hintAtOpenKeys(ctx context.Context, cfg client.Config) (finish func(*error)) {
-	resume := s.limit.pause() // a silent v3 API must not fail the command
-	defer resume()
-	cfg = withoutLogin(cfg)
-	cfg.Trace = nil
-	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
-	defer cancel()
-	found, _ := hasOwnV3Keys(ctx, cfg, keyspace.Root)
-	open := found && isV3Open(ctx, cfg) // a certificate may have counted as a login
-	return func(failed *error) {
-		if open && *failed == nil {
-			fmt.Fprintln(s.Err, "note: this protects only the v2 API. Anybody can still read and write the v3 keys. "+
-				"To protect them, repeat `user add root` and `auth enable` with ETCDCTL_API=3 and --user root")
-		}
-	}
-}

@@ -50,9 +50,7 @@ func (s *Session) WithSpace(ctx context.Context, at Target, do func(keyspace.Spa
 // unless --no-sync was given.
 func (s *Session) WithSpaceOf(ctx context.Context, c *client.Client, sync bool, at Target,
 	do func(keyspace.Space) error) (err error) {
-	if at.Auth && s.Etcdctl {
-		defer s.hintAtOpenKeys(ctx, c.Config())(&err)
-	} else if at.Auth {
+	if at.Auth && !s.Etcdctl {
 		defer s.hintAtOpenAPI(ctx, c.Config(), &err)
 	}
 	defer s.HintAtOtherAPI(ctx, c, at)(&err)
