@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/endpoint"
 	"pando/internal/host/netaddr"
 	v3 "pando/v3"
 )
@@ -70,16 +71,16 @@ func vouchForSites(origins []string, h http.Handler) http.Handler {
 }
 
 // refuseOtherNames closes the second way, where the names of a port are known: from --host-whitelist,
-// or because it has its default addresses, which only this machine reaches. Over TLS the certificate
-// does that.
+// or because the port is meant only for this machine. Over TLS the certificate does that.
 func (p *Ports) refuseOtherNames(at []config.Listen, h http.Handler) http.Handler {
 	byDefault := slices.ContainsFunc(at, func(l config.Listen) bool { return l.Optional })
-	if len(p.cfg.Hosts) == 0 && !byDefault || slices.Contains(p.cfg.Hosts, "*") {
+	knowsNames := len(p.cfg.Hosts) > 0 || byDefault || p.servesOnlyLoopback()
+	if !knowsNames || slices.Contains(p.cfg.Hosts, "*") {
 		return h
 	}
 	own := slices.Concat(p.cfg.Hosts, Hosts(p.cfg), netaddr.Hosts(p.cfg.AdvertiseClient))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.TLS != nil || !directlyFromBrowser(r.Header) || isOwnName(own, r.Host) {
+		if r.TLS != nil || !directlyFromBrowser(r.Header) || isOwnName(own, r.Host) || isProbe(r.URL.Path) {
 			h.ServeHTTP(w, r)
 			return
 		}
@@ -87,6 +88,28 @@ func (p *Ports) refuseOtherNames(at []config.Listen, h http.Handler) http.Handle
 		refuseBrowser(w, http.StatusMisdirectedRequest, "text/plain; charset=utf-8", why)
 	})
 }
+
+// servesOnlyLoopback reports whether clients are meant to come only from this machine. A member goes by
+// its advertised URLs, because in a container it listens on all addresses. A proxy advertises nothing.
+func (p *Ports) servesOnlyLoopback() bool {
+	urls := p.cfg.AdvertiseClient
+	if p.kind == Proxy {
+		urls = nil
+		for _, l := range p.cfg.ListenClient {
+			urls = append(urls, l.URL)
+		}
+	}
+	for _, text := range urls {
+		u, err := url.Parse(text)
+		if err == nil && !endpoint.IsSocket(u) && !netaddr.IsLoopback(u.Hostname()) {
+			return false
+		}
+	}
+	return true
+}
+
+// isProbe reports whether a path only tells the server's health. Some monitors call themselves Mozilla.
+func isProbe(path string) bool { return path == "/health" || path == "/livez" || path == "/readyz" }
 
 // directlyFromBrowser goes by what a page cannot hide. It may change User-Agent, but it can neither
 // remove Accept-Language nor add Via or Sec-Fetch-*. A browser adds the latter only for https and for

@@ -41,6 +41,7 @@ type port struct {
 
 // Ports are the bound ports of a process.
 type Ports struct {
+	kind Kind
 	cfg  *config.Config
 	log  *zap.Logger
 	fail func(error)
@@ -70,7 +71,7 @@ func Open(ctx context.Context, cfg *config.Config, kind Kind, network host.Netwo
 	if err != nil {
 		return nil, err
 	}
-	p := &Ports{cfg: cfg, log: log, fail: fail, network: network}
+	p := &Ports{cfg: cfg, kind: kind, log: log, fail: fail, network: network}
 	if err := p.loadCertificates(kind); err != nil {
 		return nil, err
 	}
