@@ -30,6 +30,17 @@ func (r *Role) allows(w Want) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return matches(p, w) })
 }
 
+// allowsGuest is allows for the role guest. The reference ignores Recursive for a guest, so its clients
+// name a directory without the final slash. Here the role has to cover what is below that name, too.
+func (r *Role) allowsGuest(w Want) bool {
+	itself := Want{Key: w.Key, Write: w.Write}
+	if !w.Recursive {
+		return r.allows(itself)
+	}
+	below := Want{Key: strings.TrimSuffix(w.Key, "/") + "/", Write: w.Write, Recursive: true}
+	return r.allows(itself) && r.allows(below)
+}
+
 // matches reports whether a pattern covers a key: docs/dev/spec/cluster.md, section 9.2. A star at the end stands
 // for any rest, elsewhere for itself. Only such a pattern covers a subtree. An empty pattern covers nothing:
 // the reference crashes there.
@@ -40,8 +51,8 @@ func matches(pattern string, w Want) bool {
 	return pattern != "" && pattern == w.Key && !w.Recursive
 }
 
-// reaches reports whether a pattern of guest covers a directory or a key in it. For a guest, the
-// pattern of a directory above does: it allows a recursive request there.
+// reaches reports whether a pattern of guest covers a directory or a key in it. The pattern of a
+// directory above does: it shows that directory's keys, or lets a guest give that directory a TTL.
 func reaches(pattern, dir string) bool {
 	prefix, open := strings.CutSuffix(pattern, "*")
 	exact := strings.TrimSuffix(path.Clean("/"+prefix), "/") + "/"

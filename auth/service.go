@@ -76,8 +76,7 @@ type Credentials struct {
 func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w Want) error {
 	t := s.table(v)
 	if c.Anonymous && !w.NoGuest {
-		// For a guest the reference ignores Recursive, and clients rely on that.
-		if guest := t.role(GuestName); guest != nil && guest.allows(Want{Key: w.Key, Write: w.Write}) {
+		if guest := t.role(GuestName); guest != nil && guest.allowsGuest(w) {
 			return nil
 		}
 	}

@@ -101,15 +101,12 @@ func (r rules) mayWrite(c client, through, in api, key string) bool {
 }
 
 // reaches reports whether a permission covers a key. In v2, the right to a directory reaches the keys
-// directly in it, and for guest all keys below it.
+// directly in it.
 func (g grant) reaches(key string) bool {
 	if g.api == v3 {
 		return key == g.key || (key > g.key && (key < g.end || g.end == toLastKey))
 	}
-	paths := lineage(key)
-	if g.name != guest {
-		paths = []string{key, path.Dir(key)}
-	}
+	paths := []string{key, path.Dir(key)}
 	return slices.ContainsFunc(paths, func(p string) bool { return g.matches(p) || g.matches(p+"/") })
 }
 
