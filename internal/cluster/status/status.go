@@ -37,7 +37,6 @@ import (
 	"pando/internal/member/v3gate"
 	"pando/internal/peers/peer"
 	"pando/internal/quota"
-	"pando/internal/wait"
 	"pando/metrics"
 	"pando/raft"
 	"pando/store"
@@ -100,7 +99,7 @@ func New(s Sources) *Reporter {
 		return r.status(), nil
 	})
 	m := s.Member
-	m.Metrics.HideDirectories(func() bool { return !wait.Closed(m.Guarded()) || s.Guard.HasPasswords() })
+	m.Metrics.HideDirectories(r.namesAreSecret)
 	m.Metrics.CountShares(func() []string { return m.View().Shares })
 	m.Metrics.ShowAudit(m.Audit.Dropped)
 	m.Metrics.ShowBackups(r.backupMetrics)

@@ -1,0 +1,23 @@
+package status
+
+import (
+	"slices"
+
+	"pando/config"
+	"pando/internal/guard/access"
+	"pando/internal/wait"
+)
+
+// namesAreSecret reports whether somebody may read the metrics who may not read the names of keys.
+func (r *Reporter) namesAreSecret() bool {
+	m := r.Member
+	if !wait.Closed(m.Guarded()) || r.Guard.HasPasswords() {
+		return true
+	}
+	isPlain := func(l config.Listen) bool { return !l.Secure() }
+	if !slices.ContainsFunc(m.Config.ListenMetrics, isPlain) {
+		return false
+	}
+	clients := &m.Config.ClientTLS
+	return clients.ClientCertAuth || (clients.CAAlone() && r.Guard.Restricts(m.View(), access.ClientCertificates))
+}
