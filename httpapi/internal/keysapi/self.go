@@ -113,7 +113,8 @@ func prefersText(r *http.Request) (text bool) {
 
 // originOf is the address that a request is from. A trusted proxy speaks for others, so the last
 // address in its list that is no such proxy counts. If the proxy speaks for a client whose address
-// cannot be read, the result is the zero address, to which nothing is mapped.
+// cannot be read, the result is the zero address, to which nothing is mapped. So it is if any other
+// proxy speaks for another machine, which must not get that proxy's keys.
 func originOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	forwarded := strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")
 	if r.Header["X-Forwarded-For"] == nil && r.Header["Forwarded"] != nil {
@@ -121,11 +122,14 @@ func originOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	}
 	ip := addressIn(wire.ClientAddress(r))
 	for _, entry := range slices.Backward(forwarded) {
-		if !slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(ip) }) {
-			break
-		}
-		if entry = strings.TrimSpace(entry); entry != "" {
-			ip = addressIn(entry)
+		entry = strings.TrimSpace(entry)
+		named := addressIn(entry)
+		switch {
+		case entry == "":
+		case slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(ip) }):
+			ip = named
+		case named != ip && !named.IsLoopback():
+			return netip.Addr{}
 		}
 	}
 	return ip

@@ -80,19 +80,37 @@ func TestSelfBehindProxies(t *testing.T) {
 	for _, c := range []struct{ from, forwarded, port string }{
 		{"10.9.0.1", "10.0.0.1", "80"},
 		{"10.9.0.1", "10.0.0.1, 10.9.0.2", "80"},
-		{"10.9.0.1", "10.0.0.2, 10.0.0.1", "80"}, // whatever a client says of itself
-		{"10.0.0.2", "10.0.0.1", "81"},
+		{"10.9.0.1", "127.0.0.1, 10.0.0.2", "81"}, // a client of a proxy on its own machine
+		{"10.0.0.2", "127.0.0.1", "81"},
+		{"10.0.0.1", "::1", "80"},
+		{"10.0.0.1", "10.0.0.1", "80"},
+		{"10.0.0.1", "", "80"},
 		{"10.9.0.1", "", "81"},
 		{"10.9.0.1", "10.0.0.1:5000", "80"},
 		{"10.9.0.1", "[::ffff:10.0.0.1]:5000, 10.9.0.2:6000", "80"},
 		{"10.9.0.1", "[::ffff:10.0.0.1]", "80"},
 		{"10.9.0.1", "10.0.0.1, , 10.9.0.2,", "80"},
-		{"10.9.0.1", "unknown, 10.0.0.1", "80"},
-		{"10.0.0.1", "unknown", "80"},
 	} {
 		w := ask(g, c.from, "/v2/self/host/port", "X-Forwarded-For", c.forwarded)
 		if !strings.Contains(w.Body.String(), `"value":"`+c.port+`"`) {
 			t.Errorf("%s for %q: %s, want %s", c.from, c.forwarded, w.Body, c.port)
+		}
+	}
+}
+
+func TestSelfMapsNothingThroughAnUntrustedProxy(t *testing.T) {
+	g := mapped(t)
+	for _, c := range []struct{ from, header, value string }{
+		{"10.0.0.2", "X-Forwarded-For", "10.0.0.1"},
+		{"127.0.0.1", "X-Forwarded-For", "10.0.0.2"},
+		{"10.0.0.1", "X-Forwarded-For", "127.0.0.1, 10.0.0.2"},
+		{"10.0.0.1", "X-Forwarded-For", "10.0.0.2, 127.0.0.1"},
+		{"10.0.0.1", "X-Forwarded-For", "unknown"},
+		{"10.0.0.1", "Forwarded", "for=10.0.0.2"},
+		{"10.9.0.1", "X-Forwarded-For", "10.0.0.2, 10.0.0.1"},
+	} {
+		if w := ask(g, c.from, "/v2/self/host/port", c.header, c.value); w.Code != http.StatusNotFound {
+			t.Errorf("%+v: %d %s, want 404", c, w.Code, w.Body)
 		}
 	}
 }
