@@ -335,11 +335,14 @@ func (h *Handler) tellSelf(w http.ResponseWriter, v *store.View, who *self, belo
 // oneLine keeps a value within its line.
 var oneLine = strings.NewReplacer("\\", `\\`, "\n", `\n`, "\t", `\t`)
 
+// oneColumn keeps a key within its column. It leaves backslashes alone, which systemd's names have.
+var oneColumn = strings.NewReplacer("\n", `\n`, "\t", `\t`)
+
 // lines appends the files at and below a node, whose key is in e.path without escapes.
 func (e *encoder) lines(n *store.Node) {
 	above := len(e.path)
 	if !n.Dir() {
-		e.raw(string(e.path) + "\t" + oneLine.Replace(n.Value()) + "\n")
+		e.raw(oneColumn.Replace(string(e.path)) + "\t" + oneLine.Replace(n.Value()) + "\n")
 		e.spill()
 		return
 	}

@@ -74,6 +74,16 @@ func TestSelf(t *testing.T) {
 	}
 }
 
+func TestNameForgesNoLineInSelf(t *testing.T) {
+	g := mapped(t)
+	g.Request("PUT", "/v2/keys/web/2/x%0A/host/role%09admin%0Ay", "value=1")
+	g.Request("PUT", "/v2/keys/web/2/dev%5Cx2dsda", "value=2")
+	const want = "/host/dev\\x2dsda\t2\n/host/port\t81\n" + `/host/x\n/host/role\tadmin\ny` + "\t1\n"
+	if got := ask(g, "10.0.0.2", "/v2/self/host", "Accept", "text/plain").Body.String(); got != want {
+		t.Errorf("the lines are %q, want %q", got, want)
+	}
+}
+
 // TestSelfBehindProxies: only who is trusted may speak for others, and only the last one that is not counts.
 func TestSelfBehindProxies(t *testing.T) {
 	g := mapped(t)
