@@ -105,14 +105,32 @@ func (h *History) ServeRecords(w http.ResponseWriter, r *http.Request) error {
 	if err := h.Gate.AuthorizeOperator(w, r); err != nil { // by what is known now
 		return err
 	}
-	list := &lineList{out: &paced{w: w}, last: last, text: []byte(`{"records":[`)}
+	list := &lineList{out: &paced{w: w}, text: []byte(`{"records":[`)}
 	w.Header()["Content-Type"] = wire.TypeJSON
-	more, err := h.Cluster.History(r.Context(), query, list.add)
+	more, err := h.writeRecords(r.Context(), query, last, list)
 	if err != nil || list.end(append(gaps, more...)) != nil {
 		panic(http.ErrAbortHandler) // it must not look whole
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	return nil
+}
+
+// writeRecords writes the last records of a query, or all if last is 0.
+func (h *History) writeRecords(ctx context.Context, query audit.Query, last int, list *lineList) ([]audit.Gap, error) {
+	if last == 0 {
+		return h.Cluster.History(ctx, query, list.write)
+	}
+	latest, err := h.Cluster.Latest(ctx, query, last)
+	if err != nil {
+		return nil, err
+	}
+	list.omitted = latest.Omitted
+	for _, line := range latest.Lines {
+		if err := list.write(line); err != nil {
+			return nil, err
+		}
+	}
+	return latest.Gaps, nil
 }
 
 // historyQuery reads the parameters of a history. last is 0 if all records are wanted.
@@ -144,25 +162,12 @@ func historyQuery(raw string, now time.Time) (q audit.Query, last int, err error
 	return q, last, nil
 }
 
-// lineList writes the records of an answer, or only the last ones.
+// lineList writes the records of an answer.
 type lineList struct {
 	out     io.Writer
-	last    int          // 0: all
-	kept    []audit.Line // candidates for the last ones
-	text    []byte       // that has yet to be sent
+	text    []byte // that has yet to be sent
 	begun   bool
-	omitted int // records before those that are kept
-}
-
-func (l *lineList) add(line audit.Line) error {
-	if l.last == 0 {
-		return l.write(line)
-	}
-	if len(l.kept) == l.last {
-		l.kept, l.omitted = l.kept[1:], l.omitted+1
-	}
-	l.kept = append(l.kept, line)
-	return nil
+	omitted int // see audit.Latest
 }
 
 func (l *lineList) write(line audit.Line) (err error) {
@@ -178,11 +183,6 @@ func (l *lineList) write(line audit.Line) (err error) {
 }
 
 func (l *lineList) end(gaps []audit.Gap) error {
-	for _, line := range l.kept {
-		if err := l.write(line); err != nil {
-			return err
-		}
-	}
 	_, err := l.out.Write(fmt.Appendf(appendGaps(append(l.text, ']'), gaps), `,"omitted":%d}`+"\n", l.omitted))
 	return err
 }

@@ -38,5 +38,6 @@
 //	page.go     one member's answer to a query
 //	cluster.go  how members ask each other
 //	history.go  merging their pages, and finding gaps
+//	latest.go   the newest records, without a search of all
 //	warnings.go collecting the members' recent warnings for `pando status`
 package audit

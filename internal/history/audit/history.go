@@ -18,31 +18,65 @@ var errOff = errors.New("keeps no history (--audit-size is 0)")
 // History calls emit for the records of all members that match a query, oldest first, up to what this
 // member has applied. It holds one page of each member in memory. The error is that of emit or ctx.
 func (c *Cluster) History(ctx context.Context, query Query, emit func(Line) error) ([]Gap, error) {
-	q, end := c.begin()
+	q, end := c.beginHistory(query)
 	defer end()
+	m := c.newMerge(q)
+	if err := c.search(ctx, q, m, emit); err != nil {
+		return nil, err
+	}
+	return m.finish(q.UpTo), nil
+}
+
+// beginHistory is begin for a query of the whole log.
+func (c *Cluster) beginHistory(query Query) (q question, end func()) {
+	q, end = c.begin()
 	q.Filter = &filter{Keys: query.Keys, Key: []byte(cut(query.Key, maxKey)), Recursive: query.Recursive}
 	if query.Since.After(time.Unix(0, 0)) {
 		q.Filter.Since = int64(query.Since.Sub(time.Unix(0, 0))) // which does not overflow
 	}
 	q.After, q.UpTo = endOf(0), endOf(c.applied())
-	m := &merge{since: q.Filter.Since, covered: q.After, silent: map[uint64]bool{}, lossy: map[uint64]bool{}, unknown: map[uint64]int{}}
-	view := c.member.View()
-	m.names, m.removed = namesIn(view), view.RemovedMembers()
-	for members := c.everybody(m.names); len(members) > 0 && q.After.before(q.UpTo); {
-		replies := m.usable(c.askAll(ctx, members, q), q.After)
+	return q, end
+}
+
+// search emits the records that a question asks for, page by page.
+func (c *Cluster) search(ctx context.Context, q question, m *merge, emit func(Line) error) error {
+	m.covered = q.After
+	for q.After.before(q.UpTo) {
+		replies := c.nextPages(ctx, q, m)
 		if err := ctx.Err(); err != nil {
-			return nil, err
+			return err
 		}
-		members, q.After = nil, q.UpTo
+		q.After = q.UpTo
 		for _, r := range replies {
-			members, q.After = append(members, r.member), earlier(q.After, r.Page.Reached)
+			q.After = earlier(q.After, r.Page.Reached)
 		}
 		m.cover(replies, q.After)
 		if err := m.emit(replies, q.After, emit); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return m.finish(q.UpTo), nil
+	return nil
+}
+
+// nextPages asks each member for a page, unless the member has failed to send an earlier one.
+func (c *Cluster) nextPages(ctx context.Context, q question, m *merge) []reply {
+	members := slices.DeleteFunc(c.everybody(m.names), func(id uint64) bool { return m.silent[id] })
+	return m.usable(c.askAll(ctx, members, q), q.After)
+}
+
+func (c *Cluster) newMerge(q question) *merge {
+	view := c.member.View()
+	return &merge{
+		since: q.Filter.Since, names: namesIn(view), removed: view.RemovedMembers(),
+		silent: map[uint64]bool{}, unknown: map[uint64]int{},
+	}
+}
+
+// restart forgets what a search has learnt about the log, and keeps what it knows about the members.
+func (m *merge) restart() {
+	m.ended, m.holes = 0, 0
+	m.gaps = slices.DeleteFunc(m.gaps, func(g Gap) bool { return g.Member == "" })
+	clear(m.unknown)
 }
 
 // merge is what History remembers from page to page.
@@ -56,15 +90,18 @@ type merge struct {
 	ended   int64    // when a member was at covered
 	holes   int
 
-	gaps          []Gap
-	silent, lossy map[uint64]bool // members that gaps has already
-	unknown       map[uint64]int  // changes without a client, by the member that took them; 0 for any other
+	gaps    []Gap
+	silent  map[uint64]bool // members that have failed to send a page
+	unknown map[uint64]int  // changes without a client, by the member that took them; 0 for any other
 }
 
 func (m *merge) name(id uint64) string { return nameOf(m.names[id], id) }
 
 func (m *merge) report(member uint64, format string, args ...any) {
-	m.gaps = append(m.gaps, Gap{m.name(member), "member " + m.name(member) + " " + fmt.Sprintf(format, args...)})
+	gap := Gap{m.name(member), "member " + m.name(member) + " " + fmt.Sprintf(format, args...)}
+	if !slices.Contains(m.gaps, gap) {
+		m.gaps = append(m.gaps, gap)
+	}
 }
 
 // usable returns the replies that have a page, and reports the others.
@@ -75,8 +112,7 @@ func (m *merge) usable(replies []reply, after Position) (usable []reply) {
 			m.report(r.member, "%v: who sent the requests that it took is unknown", cmp.Or(r.err, errOff))
 			continue
 		}
-		if r.Page.Lossy && !m.lossy[r.member] {
-			m.lossy[r.member] = true
+		if r.Page.Lossy {
 			m.report(r.member, "has lost records of refused requests, renewals, or changes of users, members and shares")
 		}
 		if r.Page.Forgot > m.since {
