@@ -38,21 +38,26 @@ func (v *V3) Delete(ctx context.Context, key string, o client.DeleteOptions) (*c
 // would take longer than the server lets a request last.
 const maxDeleted = 10_000
 
-// deleteMost removes a range in steps, and returns where the rest begins.
-func (r *reader) deleteMost(ctx context.Context, s span) (rest string, err error) {
+// deleteMost removes a range in steps of so many keys, and returns where the rest begins.
+func (r *reader) deleteMost(ctx context.Context, s span, stepKeys int) (rest string, err error) {
 	rest, passed := s.from, 0
-	err = r.scan(ctx, s, func(n *client.Node) (_ string, err error) {
-		if passed++; passed%maxDeleted == 0 {
-			step := &pb.DeleteRangeRequest{Key: []byte(rest), RangeEnd: []byte(n.Key)}
-			_, err = r.v.kv.DeleteRange(ctx, step, v3conn.Slow{})
-			rest = n.Key
+	err = r.scan(ctx, s, func(n *client.Node) (string, error) {
+		passed++
+		if passed%stepKeys != 0 {
+			return "", nil
 		}
-		return "", err
+		step := &pb.DeleteRangeRequest{Key: []byte(rest), RangeEnd: []byte(n.Key)}
+		if _, err := r.v.kv.DeleteRange(ctx, step, v3conn.Slow{}); err != nil {
+			return "", err
+		}
+		rest = n.Key
+		return "", nil
 	})
 	return rest, err
 }
 
 // deleteBelow removes a directory with the key of its name. It returns nil if no key is below it.
+// The steps get smaller until the server has the memory for them.
 func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, error) {
 	if dir == Root {
 		return nil, keyError(store.CodeRootReadOnly, Root, 0)
@@ -63,18 +68,30 @@ func (v *V3) deleteBelow(ctx context.Context, dir string) (*client.Response, err
 	if err != nil && !denied(err) || err == nil && count == 0 {
 		return nil, err
 	}
-	if count > maxDeleted {
-		if below.from, err = r.deleteMost(ctx, below); err != nil {
-			return nil, err
+	for stepKeys := maxDeleted; ; stepKeys /= 2 {
+		var event *client.Response
+		var err error
+		if count > stepKeys {
+			below.from, err = r.deleteMost(ctx, below, stepKeys)
+		}
+		if err == nil {
+			event, err = r.deleteRest(ctx, dir, below)
+		}
+		if !v3conn.TooLarge(err) || stepKeys == 1 {
+			return event, err
 		}
 	}
+}
+
+// deleteRest removes a range and the key of its directory in one transaction.
+func (r *reader) deleteRest(ctx context.Context, dir string, below span) (*client.Response, error) {
 	txn := &pb.TxnRequest{Success: []*pb.RequestOp{deleteOp(below), deleteOp(span{from: dir})}}
-	done, err := v.transact(asProbe(ctx), txn, v3conn.Slow{})
+	done, err := r.v.transact(asProbe(ctx), txn, v3conn.Slow{})
 	if denied(err) { // the rights may cover only the prefix
 		if self, _ := r.optionalKey(ctx, dir); self == nil {
 			txn.Success = txn.Success[:1]
 		}
-		done, err = v.transact(ctx, txn, v3conn.Slow{}) // the server warns if it refuses this one
+		done, err = r.v.transact(ctx, txn, v3conn.Slow{}) // the server warns if it refuses this one
 	}
 	if err != nil {
 		return nil, err
