@@ -22,7 +22,7 @@ func (m *Metrics) ShowV3(read func() V3State) {
 var (
 	v3Leases  = describe("pando_v3_leases", "Number of v3 leases.")
 	v3NoSpace = describe("pando_v3_no_space",
-		"1 while v3 writes are refused because the database has reached its quota or the disk is nearly full, else 0.")
+		"1 while v3 writes are refused because the quota, the memory for keys or the disk is full, else 0.")
 	v3Alarms = describe("pando_v3_raised_alarms",
 		"Number of alarm types (NOSPACE and CORRUPT) that are active, from 0 to 2. Only alarms that a client "+
 			"or etcd has raised are counted, not those that Pando raises itself.")

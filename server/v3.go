@@ -18,7 +18,8 @@ import (
 	"pando/internal/ports"
 	"pando/internal/v3db"
 	"pando/metrics"
-	v3 "pando/v3"
+	ownprocess "pando/process"
+	"pando/v3"
 )
 
 // v3Server is a *v3.Server. As an interface it stays nil for each of its users if there is none.
@@ -45,7 +46,8 @@ func (p *parts) databaseOptions() v3db.Options {
 	c := &p.cfg.V3
 	return v3db.Options{
 		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
-		QuotaBytes: c.QuotaBytes, MinTTL: minLease(p.cfg), RecordsCopied: p.past.RecordsCopied, Logger: p.options.Logger.Named(logV3),
+		MemoryBytes: ownprocess.ReadLimits().Memory,
+		QuotaBytes:  c.QuotaBytes, MinTTL: minLease(p.cfg), RecordsCopied: p.past.RecordsCopied, Logger: p.options.Logger.Named(logV3),
 	}
 }
 

@@ -63,6 +63,9 @@ func (f *feed) close() {
 		return
 	}
 	f.source.Close()
+	for _, w := range f.running {
+		f.core.db.Watched().Add(w.key, w.end, -1)
+	}
 	for r := range f.source.Chan() {
 		mvcc.ReportEventReceived(len(r.Events))
 	}
@@ -70,16 +73,17 @@ func (f *feed) close() {
 
 // start serves a watch from its revision on.
 func (f *feed) start(w *watcher) error {
-	if w.from == 0 || !f.historyTooLarge() {
+	if w.from == 0 || !f.historyTooLarge(w.from) {
 		return f.handOver(w)
 	}
 	f.behind = append(f.behind, w)
 	return nil
 }
 
-// historyTooLarge reports whether the history could take more than half of the clients' memory.
-func (f *feed) historyTooLarge() bool {
-	return f.core.db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
+// historyTooLarge reports whether the history from a revision on could take more than half of the
+// clients' memory.
+func (f *feed) historyTooLarge(from int64) bool {
+	return f.core.db.HasWideRevision(from) || f.core.db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
 }
 
 // lags reports whether there are watches that mvcc does not know to be behind.
@@ -98,6 +102,7 @@ func (f *feed) handOver(w *watcher) (err error) {
 	end := v3db.RangeEnd(w.end)
 	if w.inner, err = f.source.Watch(context.Background(), 0, w.key, end, w.from, w.filters...); err == nil {
 		f.running[w.inner] = w
+		f.core.db.Watched().Add(w.key, w.end, 1)
 	}
 	return err
 }
@@ -107,6 +112,7 @@ func (f *feed) runs(w *watcher) bool { return f.running[w.inner] == w }
 func (f *feed) stop(w *watcher) {
 	if f.runs(w) {
 		delete(f.running, w.inner)
+		f.core.db.Watched().Add(w.key, w.end, -1)
 		_ = f.source.Cancel(w.inner) // it exists
 	}
 }

@@ -44,7 +44,7 @@ func (d *Database) Apply(index, term uint64, data []byte, wanted bool) (id uint6
 	if secret := r.Authenticate.GetSimpleToken(); secret != "" {
 		d.lifetimes.begin(secret, r.Header, d.options.Serving != nil && !wait.Closed(d.options.Serving))
 	}
-	need := d.costOf(r, shares)
+	need := d.costOf(r, meter{shares: shares})
 	if need.total() == 0 && r.Compaction == nil { // such as a user; a compaction never waits
 		need.other = int64(len(data))
 	}

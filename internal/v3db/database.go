@@ -38,6 +38,7 @@ import (
 // Logger is required.
 type Options struct {
 	QuotaBytes   int64
+	MemoryBytes  int64 // of the machine or the container; 0: any amount
 	MinTTL       time.Duration
 	AuthToken    string
 	AnyToken     bool
@@ -62,6 +63,7 @@ type Database struct {
 	raisedAlarms
 	space   Space
 	records recordLog
+	watched Watched
 
 	mapSize uint64 // see fitMap
 	options Options
@@ -108,10 +110,13 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	d.mapSize, d.options.QuotaBytes = fitMap(o.QuotaBytes, o.Logger)
 	file, margin := &d.liveFile, room.NewMargin(fsys.OS, path)
 	d.lifetimes = lifetimes{ttl: cmp.Or(max(0, o.AuthTokenTTL), defaultTokenTTL), used: map[string]time.Time{}}
-	d.lessor = &Leases{file: file}
+	d.lessor = &Leases{file: file, ends: map[lease.LeaseID]int64{}}
+	d.watched.watchers = map[keyRange]int64{}
+	memory := newMemoryRoom(o, d.lessor)
 	d.records = recordLog{file: file, sharing: sharing, options: &d.options}
 	d.diskRoom = diskRoom{file: file, log: o.Logger, margin: margin, forecast: margin.Look, stop: make(chan struct{})}
-	d.space = Space{file: file, disk: &d.diskRoom, records: &d.records, quota: d.options.QuotaBytes, log: o.Logger}
+	d.maxWork = memory.machine / 32
+	d.space = Space{file: file, disk: &d.diskRoom, records: &d.records, memory: memory, quota: d.options.QuotaBytes, log: o.Logger}
 	return d
 }
 
@@ -139,6 +144,9 @@ func (d *Database) Lessor() *Leases { return d.lessor }
 
 // Space knows the room for writes.
 func (d *Database) Space() *Space { return &d.space }
+
+// Watched is told which ranges have watchers.
+func (d *Database) Watched() *Watched { return &d.watched }
 
 // Begin says where the log begins and ends. index is that of the v2 snapshot that was restored, and belongs says whether
 // a database belongs to that.

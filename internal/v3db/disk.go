@@ -40,6 +40,7 @@ type diskRoom struct {
 	margin   *room.Margin
 	forecast func(size, more int64) room.Forecast // margin.Look
 	unsaved  unsaved
+	maxWork  int64         // the memory that entries may take before the file is made to commit
 	waiting  atomic.Int32  // entries and commits that wait for room
 	retrying atomic.Int32  // commits that have found none
 	starting atomic.Bool   // Begin runs; it waits for no room, because nobody could call Stop
@@ -100,7 +101,7 @@ func (d *diskRoom) awaitRoom(need cost) error {
 		disk = d.forecast(b.Size(), pageFactor*all.total())
 		return fits(b, disk, all)
 	}
-	if d.unsaved.get(b).total() < maxUnsaved && enough() {
+	if before := d.unsaved.get(b); before.total() < maxUnsaved && before.work < d.maxWork && enough() {
 		return nil
 	}
 	return d.untilRoom(func() error {

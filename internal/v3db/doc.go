@@ -31,8 +31,10 @@
 //	defrag.go         defragmentation, on request and by itself
 //	preflight.go      what is checked and reserved before a proposal
 //	space.go          the quota, and the room of proposals
+//	memory.go         the memory of keys and of deletions
+//	watched.go        the memory of a deletion's events
 //	treequota.go    room in the v2 quota for shared keys
-//	cost.go           how much an entry writes
+//	cost.go           how much an entry writes, and its memory
 //	disk.go           waiting for room on the disk
 //	alarms.go         alarms in the file, and the state of Pando's own
 //	usage.go          size, quota and leases, for the metrics and the page

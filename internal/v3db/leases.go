@@ -16,6 +16,55 @@ type Leases struct {
 	lease.Lessor
 	file  *liveFile
 	count atomic.Int64
+
+	keyBytes atomic.Int64            // see memory
+	ends     map[lease.LeaseID]int64 // the work of deleting each lease's keys; owned by whoever applies
+}
+
+// usualEnd is the work for a lease's end that needs no room of its own.
+const usualEnd = 1 << 20
+
+// memory is the bytes that the leases take. An expiry cannot be refused, so a lease with many keys
+// also counts the work of deleting them. Any goroutine may call it.
+func (l *Leases) memory() int64 { return l.count.Load()*leaseMemory + l.keyBytes.Load() }
+
+// Attach implements lease.Lessor.
+func (l *Leases) Attach(id lease.LeaseID, keys []lease.LeaseItem) error {
+	err := l.Lessor.Attach(id, keys)
+	if err == nil {
+		l.countKeys(id, keys, 1)
+	}
+	return err
+}
+
+// Detach implements lease.Lessor.
+func (l *Leases) Detach(id lease.LeaseID, keys []lease.LeaseItem) error {
+	err := l.Lessor.Detach(id, keys)
+	if err == nil {
+		l.countKeys(id, keys, -1)
+	}
+	return err
+}
+
+func (l *Leases) countKeys(id lease.LeaseID, keys []lease.LeaseItem, sign int64) {
+	before, end := l.ends[id], l.ends[id]
+	for _, item := range keys {
+		l.keyBytes.Add(sign * int64(attachedMemory+len(item.Key)))
+		end += sign * deletionWork(len(item.Key))
+	}
+	l.keyBytes.Add(max(end, usualEnd) - max(before, usualEnd))
+	if end == 0 {
+		delete(l.ends, id)
+	} else {
+		l.ends[id] = end
+	}
+}
+
+// Recover implements lease.Lessor. mvcc attaches the keys again afterwards.
+func (l *Leases) Recover(b backend.Backend, deleter lease.RangeDeleter) {
+	l.Lessor.Recover(b, deleter)
+	l.keyBytes.Store(0)
+	clear(l.ends)
 }
 
 // dueRate is how many leases a second the lessor reports as due, which is more than the log takes. With

@@ -28,17 +28,29 @@ var compactionPace = mvcc.StoreConfig{
 
 // openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.
 func (d *Database) openKeys(b backend.Backend) error {
-	tx := &mvccTx{BatchTx: b.BatchTx(), file: b, latest: &d.revision, counts: d.counts, check: d.checkRevisions}
-	file := mvccBackend{b, tx, &scanTx{b.ReadTx(), d}}
+	memory := &indexMemory{compacted: finishedCompaction(b)}
+	tx := &mvccTx{BatchTx: b.BatchTx(), file: b, latest: &d.revision, counts: d.counts, memory: memory, check: d.checkRevisions}
+	file := mvccBackend{b, tx, &scanTx{b.ReadTx(), d, memory}}
 	d.counts.Suspend()
 	if d.kv == nil {
 		d.kv = mvcc.New(d.log.WithOptions(zap.Hooks(d.explainDamage)), file, d.lessor, compactionPace)
 	} else if err := d.kv.Restore(file); err != nil {
 		return err
 	}
+	memory.countKeys(d.kv)
+	d.space.memory.index.Store(memory)
 	d.revision.Store(d.kv.Rev())
 	d.counts.Resume(d.kv.Rev())
 	return nil
+}
+
+// finishedCompaction is the revision of the file's last complete compaction, or 0.
+func finishedCompaction(b backend.Backend) int64 {
+	tx := b.BatchTx()
+	tx.LockOutsideApply()
+	defer tx.Unlock()
+	revision, _ := mvcc.UnsafeReadFinishedCompact(tx)
+	return revision
 }
 
 // explainDamage follows the messages with which mvcc gives up over a record that is gone or garbled.
@@ -49,7 +61,7 @@ func (d *Database) explainDamage(e zapcore.Entry) error {
 	return nil
 }
 
-// mvccBackend is the database file as mvcc sees it. It adds three things.
+// mvccBackend is the database file as mvcc sees it. It adds four things.
 //
 // It protects recreated keys. One revision may delete a key and put it again. A compaction at
 // exactly that revision takes the deletion for the key's last change and removes the put from the
@@ -59,6 +71,8 @@ func (d *Database) explainDamage(e zapcore.Entry) error {
 // It publishes the latest revision. mvcc's own Rev waits for commits.
 //
 // It reports each creation and deletion of a key to the index that counts keys.
+//
+// It counts the memory of mvcc's index.
 type mvccBackend struct {
 	backend.Backend
 	tx   *mvccTx
@@ -77,6 +91,7 @@ type mvccTx struct {
 	file       backend.Backend
 	latest     *atomic.Int64
 	counts     *keycount.Index
+	memory     *indexMemory
 	check      func(backend.Bucket, [][]byte)
 	writing    int64                  // the revision that Unlock publishes, or 0
 	compacting int64                  // the revision of the last compaction that began
@@ -87,11 +102,13 @@ type mvccTx struct {
 func (t *mvccTx) UnsafeSeqPut(bucket backend.Bucket, key, value []byte) {
 	if bucket.ID() == schema.Key.ID() {
 		t.writing = mvcc.BytesToRev(key).Main
-		if name := recordField(value, keyField); mvcc.IsTombstone(key) {
+		name, created := recordField(value, keyField), bytes.Equal(recordField(value, versionField), []byte{1})
+		if mvcc.IsTombstone(key) {
 			t.counts.Change(t.writing, name, -1)
-		} else if bytes.Equal(recordField(value, versionField), []byte{1}) {
+		} else if created {
 			t.counts.Change(t.writing, name, 1)
 		}
+		t.memory.wrote(key, name, created)
 	}
 	t.BatchTx.UnsafeSeqPut(bucket, key, value)
 }
@@ -108,14 +125,19 @@ func (t *mvccTx) Unlock() {
 // UnsafeRange implements backend.BatchTx. Only a compaction scans up to a bare revision number,
 // the one after its own. The file cannot tell which compaction runs: a later one may be scheduled.
 func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
-	if len(end) == 8 && bucket.ID() == schema.Key.ID() {
+	compacts := len(end) == 8 && bucket.ID() == schema.Key.ID()
+	if compacts {
 		t.preload(key, end, limit)
 		if revision := int64(binary.BigEndian.Uint64(end)) - 1; revision != t.compacting {
+			t.memory.compacted = max(t.memory.compacted, t.compacting)
 			t.compacting, t.spared = revision, nil
 		}
 	}
 	keys, values = t.BatchTx.UnsafeRange(bucket, key, end, limit)
 	t.check(bucket, keys)
+	if compacts {
+		t.memory.reached(keys, values)
+	}
 	return keys, values
 }
 
@@ -138,6 +160,9 @@ func (t *mvccTx) UnsafeDelete(bucket backend.Bucket, key []byte) {
 		if t.spared[mvcc.BytesToRev(key)] {
 			return
 		}
+	}
+	if bucket.ID() == schema.Key.ID() {
+		t.memory.removed(key)
 	}
 	t.BatchTx.UnsafeDelete(bucket, key)
 }

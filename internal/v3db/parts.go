@@ -91,6 +91,8 @@ type HistoryPart struct {
 // History returns about ShortBatch bytes of a watch's events, up to a revision at most. It decodes
 // nothing unless call grants the memory.
 func (rd *Reader) History(call Call, key, end []byte, first, last int64) (part HistoryPart, paid bool) {
+	rd.pages <- struct{}{} // the list of the records is not charged
+	defer func() { <-rd.pages }()
 	rd.db.withFile(func(file backend.Backend) {
 		tx := file.ConcurrentReadTx()
 		tx.RLock()

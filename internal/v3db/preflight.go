@@ -52,12 +52,16 @@ func (p Preflight) Begin(ctx context.Context, r *pb.InternalRaftRequest, memory 
 	if err := p.checkRevocation(r); err != nil {
 		return Proposal{}, err
 	}
+	room, err := p.costWithinMemory(ctx, r)
+	if err != nil {
+		return Proposal{}, err
+	}
 	inTree, err := p.reserveInTree(ctx, r)
 	if err != nil {
 		return Proposal{}, err
 	}
 	d := p.db
-	begun := Proposal{db: d, inTree: inTree, room: d.costOf(r, d.sharing.Published())}
+	begun := Proposal{db: d, inTree: inTree, room: room}
 	if r.Compaction == nil && !d.space.reserve(begun.room) {
 		d.options.TreeQuota.Release(inTree)
 		return Proposal{}, rpctypes.ErrGRPCNoSpace
@@ -67,6 +71,23 @@ func (p Preflight) Begin(ctx context.Context, r *pb.InternalRaftRequest, memory 
 		d.asked.Store(r.Header.ID, memory)
 	}
 	return begun, nil
+}
+
+// costWithinMemory returns the cost of a request, or refuses a request that takes too much memory.
+// Once the request is in the log, each member has to carry it out, also at each start.
+func (p Preflight) costWithinMemory(ctx context.Context, r *pb.InternalRaftRequest) (cost, error) {
+	d := p.db
+	deletes := len(r.DeleteRange.GetRangeEnd()) > 0 || anyOp(r.Txn, deletesRange)
+	if deletes && d.Paused() == nil { // a member that lags would miss keys of the range
+		if err := p.member.BarrierV3(ctx); err != nil {
+			return cost{}, err
+		}
+	}
+	need := d.costOf(r, meter{shares: d.sharing.Published(), watched: &d.watched})
+	if r.LeaseRevoke != nil { // Leases.memory has kept the room
+		need.work = 0
+	}
+	return need, d.space.checkWork(need)
 }
 
 // End is called when the request has been applied, or nobody waits for that any more.

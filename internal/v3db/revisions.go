@@ -26,7 +26,8 @@ func (d *Database) checkRevisions(bucket backend.Bucket, keys [][]byte) {
 // scanTx is the read transaction in which mvcc builds its index, and lets watchers catch up.
 type scanTx struct {
 	backend.ReadTx
-	d *Database
+	d      *Database
+	memory *indexMemory
 }
 
 // UnsafeRange implements backend.ReadTx.
@@ -34,7 +35,8 @@ func (t *scanTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64
 	keys, values = t.ReadTx.UnsafeRange(bucket, key, end, limit)
 	t.d.checkRevisions(bucket, keys)
 	if limit > 0 && revisionOf(end) == math.MaxInt64 && bucket.ID() == schema.Key.ID() {
-		dropValues(values) // only the index is read in parts up to the last possible revision
+		t.memory.found(keys, values) // only the index is read in parts up to the last possible revision
+		dropValues(values)
 	}
 	return keys, values
 }

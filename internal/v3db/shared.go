@@ -183,12 +183,18 @@ func (d *Database) ReserveAll(commands iter.Seq[*store.Command]) (release func()
 	return d.reserveShared(d.costOfWrites(writes...))
 }
 
+var errTooManyShared = fmt.Errorf("%w: the memory does not suffice to delete so many shared keys at once: "+
+	"`pando rm --v3 -r` deletes them in steps. If v2 has to keep the keys, first end the share without --keep", rpctypes.ErrNoSpace)
+
 func (d *Database) reserveShared(need cost) (release func(), err error) {
 	if need.total() == 0 {
 		return func() {}, nil
 	}
 	if need.values > 0 && len(d.Alarms()) > 0 {
 		return nil, fmt.Errorf("%w: an alarm stops writes of shared keys until `etcdctl alarm disarm`", rpctypes.ErrNoSpace)
+	}
+	if d.space.checkWork(need) != nil {
+		return nil, errTooManyShared
 	}
 	if !d.space.reserve(need) {
 		return nil, fmt.Errorf("%w: shared keys need %d bytes in the v3 database; the log says what to do",

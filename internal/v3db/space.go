@@ -15,11 +15,12 @@ import (
 	"pando/internal/logs/logmark"
 )
 
-// Space decides which proposals have room, in the quota and on the disk. Any goroutine may use it.
+// Space decides which proposals have room, in the quota, the memory and the disk. Any goroutine may use it.
 type Space struct {
 	file    *liveFile
 	disk    *diskRoom
 	records *recordLog
+	memory  *memoryRoom
 	quota   int64 // 0: there is none
 	log     *zap.Logger
 
@@ -69,6 +70,19 @@ func (p *Space) reserve(need cost) bool {
 	return true
 }
 
+// usualIndex is more than an ordinary request adds to the index. Each request needs at least this
+// much room, so that all of them are refused together, and the alarm lasts as long as the refusals.
+const usualIndex = 64 << 10
+
+// checkWork refuses a request that this member could not carry out within its memory.
+func (p *Space) checkWork(need cost) error {
+	const smallWork = 256 << 10 // is not even refused while a large request takes all the room
+	if need.work <= smallWork {
+		return nil
+	}
+	return p.memory.checkWork(need.work, p.reserved(cost{}).work)
+}
+
 // shortage says why an entry has no room, and what to do; "" if it has. The caller holds mu.
 func (p *Space) shortage(need cost) string {
 	var size int64
@@ -83,6 +97,11 @@ func (p *Space) shortage(need cost) string {
 		}
 	}
 	all := need.plus(p.reserved(cost{}))
+	if need.values > 0 {
+		if why := p.memory.shortage(all.index + max(0, usualIndex-need.index)); why != "" {
+			return why
+		}
+	}
 	disk := p.disk.forecast(size, 0)
 	wanted := room.LeftByPuts + pageFactor*all.total()
 	if disk.Free >= wanted {
@@ -118,7 +137,7 @@ func (p *Space) reserved(more cost) cost {
 	return p.proposed
 }
 
-func (p *Space) release(c cost) { p.reserved(cost{-c.values, -c.records, -c.other}) }
+func (p *Space) release(c cost) { p.reserved(c.negated()) }
 
 // sizeJitter is more than the few pages by which commits without a write change the size in use.
 const sizeJitter = 32 << 10

@@ -211,7 +211,7 @@ groups:
         expr: pando_v3_no_space{job="pando"} == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses v3 puts and puts into shared directories. Its log says whether the quota or the disk is full."
+          summary: "{{ $labels.instance }} refuses v3 puts and puts into shared directories. Its log says whether the quota, the memory or the disk is full."
       - alert: PandoV3AlarmRaised
         expr: max(pando_v3_raised_alarms{job="pando"}) > 0
         labels: {severity: critical}

@@ -139,7 +139,7 @@ func shortages(m *Member, s Status) []trouble {
 	}, {
 		label: "no room for v3", applies: s.V3Full,
 		text: m.called() + " has no room for v3 keys",
-		help: "Its disk or the quota of the v3 API is full.",
+		help: "Its disk, its memory for keys or the quota of the v3 API is full.",
 		page: "reference/v3.md#space",
 	}, {
 		label: "near the v3 quota", applies: v3 > nearlyFull && !s.V3Full,

@@ -1,0 +1,73 @@
+package v3db
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/apply"
+	"google.golang.org/protobuf/proto"
+
+	"pando/test/harness/must"
+	"pando/test/harness/seeds"
+)
+
+// The running count of the memory must not drift, so it has to equal what a start counts.
+func TestAStartCountsTheSameMemory(t *testing.T) {
+	path, random := filepath.Join(t.TempDir(), "db"), seeds.Rand(t)
+	d, index := opened(t, path, 4), uint64(5)
+	do := func(r *pb.InternalRaftRequest) {
+		index++
+		r.Header = &pb.RequestHeader{ID: index}
+		data, err := proto.Marshal(r)
+		must.Succeed(t, err)
+		_, result, err := d.Apply(index, 1, data, true)
+		must.Succeed(t, err)
+		if compacted := result.(*apply.Result).Physc; compacted != nil {
+			<-compacted
+		}
+	}
+	for range 10 {
+		for range 100 {
+			n, lease := random.IntN(20), int64(random.IntN(3))
+			key := fmt.Appendf(nil, "%02d%s", n, strings.Repeat("k", 20*n))
+			switch random.IntN(20) {
+			case 0:
+				do(&pb.InternalRaftRequest{Compaction: &pb.CompactionRequest{Revision: d.Revision() - int64(random.IntN(3))}})
+			case 1:
+				do(&pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: lease}})
+			case 2, 3:
+				do(&pb.InternalRaftRequest{LeaseGrant: &pb.LeaseGrantRequest{ID: lease, TTL: 100}})
+			case 4, 5, 6:
+				do(&pb.InternalRaftRequest{DeleteRange: &pb.DeleteRangeRequest{Key: key, RangeEnd: fmt.Appendf(nil, "%02d", n+3)}})
+			default:
+				do(&pb.InternalRaftRequest{Put: &pb.PutRequest{Key: key, Lease: lease}})
+			}
+		}
+		running := d.space.memory.used()
+		closed(t, d)
+		d = opened(t, path, index)
+		if counted := d.space.memory.used(); counted != running || counted == 0 {
+			t.Fatalf("a start counts %d bytes, want the %d that were counted before", counted, running)
+		}
+	}
+}
+
+func TestOverlapOfRanges(t *testing.T) {
+	const noEnd = "\x00"
+	for _, c := range []struct{ a, b, want keyRange }{
+		{keyRange{"a", "d"}, keyRange{"b", "c"}, keyRange{"b", "c"}},
+		{keyRange{"a", "c"}, keyRange{"b", noEnd}, keyRange{"b", "c"}},
+		{keyRange{"a", noEnd}, keyRange{"b", noEnd}, keyRange{"b", noEnd}},
+		{keyRange{"a", "b"}, keyRange{"b", noEnd}, keyRange{}},
+	} {
+		for _, pair := range [][2]keyRange{{c.a, c.b}, {c.b, c.a}} {
+			got, ok := pair[0].overlap(pair[1])
+			if ok != (c.want != keyRange{}) || (ok && got != c.want) {
+				t.Errorf("%q overlap in %q (%t), want %q", pair, got, ok, c.want)
+			}
+		}
+	}
+}
