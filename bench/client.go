@@ -33,7 +33,7 @@ type client struct {
 	renewals pb.Lease_LeaseKeepAliveClient
 }
 
-// answerError is an answer that refuses a request.
+// answerError is an answer that refuses a request, or is not one of the v2 API.
 type answerError struct {
 	method string
 	status int
@@ -105,7 +105,7 @@ func (c *client) do() (modified uint64, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", c.req.method, err)
 	}
-	if status/100 != 2 {
+	if status/100 != 2 || !bytes.Contains(body, []byte(`"action"`)) { // any web server may respond with 200
 		return 0, newAnswerError(c.req.method, status, body)
 	}
 	return modifiedIndex(body), nil

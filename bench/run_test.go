@@ -47,6 +47,9 @@ func percentile(r *bench.Result, percent float64) time.Duration {
 	return time.Duration(r.Percentiles[i][1] * 1e3)
 }
 
+// emptyEvent is the least that counts as a response of the v2 API.
+const emptyEvent = `{"action":"get"}`
+
 // fake is a server that answers as it is told.
 func fake(t *testing.T, h http.HandlerFunc) string {
 	t.Helper()
@@ -80,6 +83,7 @@ func TestCoordinatedOmission(t *testing.T) {
 	var requests atomic.Int64
 	var stalled sync.RWMutex // held for writing: nobody is answered
 	url := fake(t, func(w http.ResponseWriter, r *http.Request) {
+		defer fmt.Fprint(w, emptyEvent)
 		if requests.Add(1) == 50 {
 			stalled.Lock()
 			defer stalled.Unlock()
@@ -131,12 +135,13 @@ func TestNotSent(t *testing.T) {
 func TestSharedConnections(t *testing.T) {
 	const connections = 3
 	var opened, atOnce, most atomic.Int64
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		n := atOnce.Add(1)
 		for old := most.Load(); n > old && !most.CompareAndSwap(old, n); old = most.Load() {
 		}
 		timing.Hold(time.Millisecond)
 		atOnce.Add(-1)
+		fmt.Fprint(w, emptyEvent)
 	}))
 	s.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		if state == http.StateNew {
@@ -158,19 +163,22 @@ func TestSharedConnections(t *testing.T) {
 func TestAnswers(t *testing.T) {
 	t.Parallel()
 	for name, answer := range map[string]http.HandlerFunc{
-		"empty":  func(http.ResponseWriter, *http.Request) {},
-		"length": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat("x", 1500)) },
+		"short":  func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, emptyEvent) },
+		"length": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, emptyEvent+strings.Repeat("x", 1500)) },
 		"chunked": func(w http.ResponseWriter, _ *http.Request) {
 			for range 3 {
-				fmt.Fprint(w, strings.Repeat("x", 50_000))
+				fmt.Fprint(w, emptyEvent+strings.Repeat("x", 50_000))
 				w.(http.Flusher).Flush()
 			}
 		},
-		"closing": func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Connection", "close") },
+		"closing": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Connection", "close")
+			fmt.Fprint(w, emptyEvent)
+		},
 		"old": func(w http.ResponseWriter, _ *http.Request) {
 			c, _, err := w.(http.Hijacker).Hijack()
 			if err == nil {
-				fmt.Fprintf(c, "HTTP/1.0 200 OK\r\nX: y\r\n\r\n%s", strings.Repeat("x", 10_000))
+				fmt.Fprintf(c, "HTTP/1.0 200 OK\r\nX: y\r\n\r\n%s", emptyEvent+strings.Repeat("x", 10_000))
 				c.Close()
 			}
 		},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -128,8 +129,16 @@ func askHealth(ctx context.Context, cfg *config.Config) (string, error) {
 	}
 	got, err := endpoint.Call(ctx, client, http.MethodGet, at.Base()+"/health", nil)
 	answer := fmt.Sprintf("%.1000s", bytes.TrimSpace(got.Body))
-	if err == nil && got.Code != http.StatusOK {
-		err = fmt.Errorf("%s: %s", got.Status, answer)
+	switch {
+	case err != nil:
+		return "", err
+	case got.Code != http.StatusOK:
+		return "", fmt.Errorf("%s: %s", got.Status, answer)
+	case !saysHealthy.MatchString(answer):
+		return "", fmt.Errorf("%s: the response is not from etcd or Pando: %.60q", at.Base(), answer)
 	}
-	return answer, err
+	return answer, nil
 }
+
+// saysHealthy matches the response of each version of etcd. Any web server may respond with 200.
+var saysHealthy = regexp.MustCompile(`^\{"health": ?"?true\b`)

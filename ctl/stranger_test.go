@@ -132,6 +132,22 @@ func TestStrangerAtTheFirstEndpointIsPassedOver(t *testing.T) {
 	}
 }
 
+// These commands are not in the client's table.
+func TestHealthAndBenchFailAtAStranger(t *testing.T) {
+	t.Parallel()
+	for name, response := range strangerResponses {
+		url := startStranger(t, response, func() {})
+		for _, args := range [][]string{
+			{"health", "--listen-client-urls", url, "--advertise-client-urls", url},
+			{"bench", "put", "--count", "2", "--endpoints", url},
+		} {
+			if out, status := server.TryPando(t, args...); status != 1 {
+				t.Errorf("%s, %s: want status 1, got %d:\n%s", name, args[0], status, out)
+			}
+		}
+	}
+}
+
 // The target's gateway is asked first, and the source is healthy.
 func TestStrangerIsNoV3Gateway(t *testing.T) {
 	t.Parallel()
