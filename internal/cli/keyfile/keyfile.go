@@ -92,7 +92,7 @@ func parse(text []byte, flat bool) (*File, error) {
 		err = f.survey.Err()
 	}
 	if err != nil {
-		return nil, WithDepthLimit(err)
+		return nil, err
 	}
 	if f.recursive {
 		f.Unopened = nil

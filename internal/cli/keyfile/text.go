@@ -86,6 +86,9 @@ var causes = []cause{
 
 // explain adds the likely cause to a library's error, which often names an earlier line.
 func explain(err error, text []byte, more ...cause) error {
+	if WithDepthLimit(err) == errTooDeep {
+		return errTooDeep
+	}
 	message := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "yaml: "), "toml: ")
 	named := 0
 	_, _ = fmt.Sscanf(message, "line %d", &named)

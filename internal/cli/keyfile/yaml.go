@@ -18,7 +18,7 @@ func WalkYAML(text []byte, visit func(names []string, value string, line int) er
 	r := yamlReader{namesMayRepeat: true}
 	tree, err := r.read(text)
 	if err != nil {
-		return WithDepthLimit(err)
+		return err
 	}
 	if tree.kind != mapping {
 		return at(tree.line, "there should be names with values")
