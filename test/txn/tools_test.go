@@ -46,7 +46,7 @@ func TestAtomicTools(t *testing.T) {
 			}
 			revision++
 		}
-		const first, importing = "/s/d/a:1 /s/d/b/c:2 /s/d/same:3", "import --atomic --prune --to /s/d"
+		const first, importing = "/s/d/a:1 /s/d/b/c:2 /s/d/same:3", "import --atomic --prune --force --to /s/d"
 		pando(`{"a":"1","b":{"c":"2"},"same":"3"}`, "3 created", importing)
 		inOneStep(first)
 		backup := filepath.Join(c.t.TempDir(), "backup")
@@ -73,7 +73,7 @@ func TestRefusedSwapKeepsTheOldKeys(t *testing.T) {
 }
 
 func swapKeysAndDirectories(c caller, pando func(input, pattern, command string)) {
-	const importing = "import --prune --to /s"
+	const importing = "import --prune --force --to /s"
 	large := strings.Repeat("x", 30000)
 	other := connect(c.t, server.Start(c.t, server.Options{}).Endpoint)
 	must.Succeed(c.t, other.Share(c.t.Context(), "/s", ""))

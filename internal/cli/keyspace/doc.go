@@ -18,6 +18,7 @@
 //	atomic.go      several writes in one transaction, on both sides
 //	swap.go        a key and a directory that change places
 //	shared.go      shared keys that expire through the other API
+//	renewal.go     how a mirror renews the TTLs and leases of its copies
 //	v2.go          the v2 side; v2replica.go has its end of a mirror
 //	v2write.go     its writes, several at a time
 //	v2spill.go     its listings in bounded memory

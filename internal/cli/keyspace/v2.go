@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"path"
-	"strings"
 	"time"
 
 	"pando/client"
@@ -84,20 +83,20 @@ func (v *V2) list(ctx context.Context, dir string, o ReadOptions, withPast bool)
 	return l, past, nil
 }
 
-// ReadPermitted makes a read of hidden names, and asks for less while it is refused: first without
-// those names, and then with a final slash, because the pattern /app/* covers /app/ but not /app.
+// ReadPermitted makes a read of everything in a directory, and repeats it without hidden names if it
+// is refused. It adds a final slash, because the pattern /app/* covers /app/ but not /app. Other reads
+// are made as they are.
 func ReadPermitted(dir string, o client.GetOptions,
 	read func(dir string, o client.GetOptions) error) (noHidden bool, err error) {
-	err = read(dir, o)
-	if !o.Hidden || !client.IsCode(err, client.CodeUnauthorized) {
+	if !o.Hidden {
+		return false, read(dir, o)
+	}
+	err = read(withSlash(dir), o)
+	if !client.IsCode(err, client.CodeUnauthorized) {
 		return false, err
 	}
 	o.Hidden = false
-	err = read(dir, o)
-	if client.IsCode(err, client.CodeUnauthorized) && !strings.HasSuffix(dir, "/") {
-		err = read(dir+"/", o)
-	}
-	return true, err
+	return true, read(withSlash(dir), o)
 }
 
 // TTLOfCopy is the TTL that a copy of a node gets. A key of the v2 API that is overdue shows none

@@ -81,14 +81,6 @@ func expiryWarning(con *console.Console) func(key string) {
 	}
 }
 
-// warnOfEmptySource is for a source without keys, which may be meant, or may be an accident.
-func warnOfEmptySource(con *console.Console, source, dir string, removed int) {
-	if removed > 0 {
-		con.Warn(fmt.Sprintf("%s has no keys, so keys in %s were deleted (%d). If that was a mistake, see `pando undo --help`",
-			source, con.FormatKey(dir), removed))
-	}
-}
-
 // openChange is a change of a node that may yet turn out to have others below it, in either tree.
 type openChange struct {
 	change

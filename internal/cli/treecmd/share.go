@@ -38,12 +38,10 @@ func Share(f *flags.Set) session.Action {
 			err = c.EndShareKeeping(ctx, v2key.Name(words[0]), *keep)
 		case *end:
 			err = c.EndShare(ctx, v2key.Name(words[0]))
-		case *keep != "" && !*force:
-			if err = checkKeeping(ctx, s, c, v2key.Name(words[0]), *keep); err == nil {
-				err = c.Share(ctx, v2key.Name(words[0]), *keep)
-			}
-		default:
+		case *force:
 			err = c.Share(ctx, v2key.Name(words[0]), *keep)
+		default:
+			err = shareCarefully(ctx, s, c, v2key.Name(words[0]), *keep)
 		}
 		if err != nil {
 			return err
@@ -57,21 +55,19 @@ func Share(f *flags.Set) session.Action {
 	}
 }
 
-// checkKeeping applies checkRemovals to the keys of the API that loses. It leaves a wrong name of an
-// API to the server.
-func checkKeeping(ctx context.Context, s *session.Session, c *client.Client, dir, keep string) error {
+// shareCarefully shares a directory, unless the API that loses would lose too many keys.
+func shareCarefully(ctx context.Context, s *session.Session, c *client.Client, dir, keep string) error {
+	if keep != "v2" && keep != "v3" { // the server then removes nothing
+		return c.Share(ctx, dir, keep)
+	}
 	v3, err := s.V3Space(c)
 	if err != nil {
 		return err
 	}
 	defer v3.Close()
 	winner, loser := s.V2Space(c), keyspace.Space(v3)
-	switch keep {
-	case "v2":
-	case "v3":
+	if keep == "v3" {
 		winner, loser = loser, winner
-	default:
-		return nil
 	}
 	var keys comparison
 	if keys.have, err = keysBelow(ctx, loser, dir); err == nil {
@@ -80,7 +76,10 @@ func checkKeeping(ctx context.Context, s *session.Session, c *client.Client, dir
 	if err != nil {
 		return fmt.Errorf("cannot count the keys that would be removed (--force skips that): %w", err)
 	}
-	return checkRemovals(s.Console, keys, dir)
+	if err := checkRemovals(s.Console, keys, dir); err != nil {
+		return err
+	}
+	return c.Share(ctx, dir, keep)
 }
 
 // keysBelow returns the names in a directory, which need not exist.

@@ -233,14 +233,15 @@ func applyOne(ctx context.Context, c *client.Client, ch Change) (err error) {
 // removeDirectory removes one that is empty. The API has no condition for that, and would remove a
 // file of the same name. So it looks first, and puts back a file that has come in between.
 func removeDirectory(ctx context.Context, c *client.Client, dir *client.Node) error {
-	there, err := c.Get(ctx, dir.Key, client.GetOptions{Quorum: true})
+	name := dir.Key + "/" // the pattern /app/* covers only this spelling
+	there, err := c.Get(ctx, name, client.GetOptions{Quorum: true})
 	if err != nil {
 		return err
 	}
 	if n := there.Node; !n.Dir || n.CreatedIndex != dir.CreatedIndex || n.Expiration != nil {
 		return ErrChanged
 	}
-	removed, err := c.Delete(ctx, dir.Key, client.DeleteOptions{Dir: true})
+	removed, err := c.Delete(ctx, name, client.DeleteOptions{Dir: true})
 	if err != nil || removed.PrevNode == nil || removed.PrevNode.Dir {
 		return err
 	}

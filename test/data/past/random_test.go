@@ -63,8 +63,8 @@ func TestThePastIsWhatReadsGave(t *testing.T) {
 	for step := range 400 {
 		switch step {
 		case 30, 330:
-			if r.IntN(2) == 0 || u.command("share", "/shared", "--keep", "v3").Run() != nil { // v2 cannot hold all keys
-				u.pando(0, "", "share", "/shared", "--keep", "v2")
+			if r.IntN(2) == 0 || u.command("share", "/shared", "--keep", "v3", "--force").Run() != nil { // v2 cannot hold all keys
+				u.pando(0, "", "share", "/shared", "--keep", "v2", "--force")
 			}
 		case 300:
 			u.pando(0, "", "share", "--end", "/shared", "--keep", []string{"v2", "v3"}[r.IntN(2)])
