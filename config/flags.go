@@ -220,8 +220,8 @@ func (f *flags) webFlags(s *flag.FlagSet) {
 		"The `hosts` by which clients may address this server over plain HTTP, as a protection against DNS "+
 			"rebinding. On the client port, a request for any other name or IP address gets status 421, even a "+
 			"health check. * allows all hosts. Without this flag, Pando checks only requests from browsers, and "+
-			"only on a port that has its default listen URLs. Browsers may then use IP addresses and the server's "+
-			"own names.")
+			"only if a port has its default listen URLs, or all client URLs are on loopback. Browsers may then "+
+			"use IP addresses and the server's own names.")
 	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false,
 		"While authentication is off, let other machines download /v2/snapshot, a backup of all data. Without "+
 			"this flag, only the server's own machine may download it.")
