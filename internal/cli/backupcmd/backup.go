@@ -8,9 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	backups "pando/backup"
 	"pando/client"
+	"pando/internal/backups/offsite"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
@@ -238,9 +240,15 @@ func Restore(f *flags.Set) session.Action {
 		if err := r.Prepare(*cluster, *peers); err != nil {
 			return exit.Failed(err)
 		}
+		if err := checkOwnURLs(r, *peers); err != nil {
+			return exit.Failed(err)
+		}
 		if len(r.Members) == 0 && (s.Given["name"] || r.Token+r.WALDir != "") {
 			return exit.Usage("Error:  --initial-cluster is required with --name, --wal-dir and --initial-cluster-token; without all of them, the first start decides. " +
 				"The log of a stopped member is named with --from-wal-dir")
+		}
+		if offsite.IsURL(r.File) && r.FromWALDir != "" {
+			return exit.Usage("Error:  --from-wal-dir has no effect with a backup URL")
 		}
 		bucket, at, err := source.Open(words[0])
 		if err != nil {
@@ -255,6 +263,20 @@ func Restore(f *flags.Set) session.Action {
 		}
 		return s.ShowLine(output.Object{"dataDir": r.DataDir}, "restored to "+r.DataDir)
 	}
+}
+
+// checkOwnURLs refuses an --initial-advertise-peer-urls that --initial-cluster would override.
+func checkOwnURLs(r backups.Restore, peerURLs string) error {
+	alone := backups.Restore{Name: r.Name}
+	if err := alone.Prepare("", peerURLs); err != nil || len(alone.Members) == 0 {
+		return err
+	}
+	for _, m := range r.Members {
+		if m.Name == r.Name && !slices.Equal(m.PeerURLs, alone.Members[0].PeerURLs) {
+			return fmt.Errorf("--initial-advertise-peer-urls differs from the URLs that --initial-cluster gives to %s", r.Name)
+		}
+	}
+	return nil
 }
 
 // DumpLog prints the entries of a member's log.
