@@ -132,6 +132,9 @@ func advise(s *session.Session, cmd *command, err error) string {
 		return "It is a directory: add -r to remove it with everything in it."
 	case refused.Code == client.CodeNotEmpty && (cmd.name == "rm" || cmd.name == "rmdir"):
 		return "To remove it with everything in it, use `pando rm -r`."
+	case refused.Code == client.CodeNodeExists && s.Given["in-order"]:
+		return "This queue has a key that is named after the next index, as after a copy from another cluster. " +
+			"Empty the queue before you add to it."
 	case refused.Code == client.CodeNodeExists && cmd.name == "mk":
 		return "To overwrite a value, use `pando set`."
 	case refused.Code == client.CodeKeyNotFound && cmd.name == "update":
