@@ -25,7 +25,7 @@ func Share(f *flags.Set) session.Action {
 	end := f.Bool("end", false, "End it. Both APIs keep a copy; with --keep only that one does.")
 	force := f.Bool("force", false, forceHelp)
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		if len(words) > 1 || *end && len(words) == 0 {
+		if *end && len(words) == 0 {
 			return exit.Usage("Error:  a directory is required")
 		}
 		c, err := s.Connect(ctx)
