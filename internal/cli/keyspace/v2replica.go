@@ -17,7 +17,7 @@ type v2Replica struct {
 	Mirror
 	refreshed time.Time
 
-	mu sync.Mutex // guards ttls, because several keys are written or renewed at a time
+	mu sync.Mutex // guards ttls, because several keys are renewed at a time
 	// ttls are the keys that go by themselves. A refresh at the source is no event, so they are
 	// looked at there before they go at the destination.
 	ttls map[string]expiry
@@ -184,6 +184,11 @@ func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 		return errLostContents
 	}
 	n := source.Node
+	if !n.Dir && TTLOfCopy(n) == 0 { // a shared key may have a lease
+		if err := r.Source.AskOtherAPI(ctx, n, AddSharedExpiry); err != nil {
+			return err
+		}
+	}
 	n.Key, n.TTL = key, TTLOfCopy(n)
 	next := expiryOf(n)
 	if n.Dir && n.TTL == 0 {

@@ -22,7 +22,7 @@ import (
 // restart, and keeps two mirrors in opposite directions from renewing each other's leases for ever.
 type v3Replica struct {
 	source, to *V3
-	once       bool
+	mirror     Mirror
 	tracked    map[int64]*trackedLease
 	refreshed  time.Time
 	// found has the leases of the keys that a comparison has found at the destination.
@@ -31,25 +31,26 @@ type v3Replica struct {
 
 // trackedLease belongs to one goroutine during a refresh.
 type trackedLease struct {
-	id      int64
-	due     time.Time // when it is looked at next; zero: before a key gets it
-	expires time.Time // the copy lives at least until then; zero: it has not been seen yet
-	isCopy  bool
-	granted int64 // its TTL at the destination
-	created bool  // this mirror has granted the copy since the last Refresh
-	lapsed  bool  // the copy may have expired since then, and taken its keys along
-	ended   bool  // the original has ended
+	id        int64
+	standsFor string    // the source's key, if the lease is a stand-in
+	due       time.Time // when it is looked at next; zero: before a key gets it
+	expires   time.Time // the copy lives at least until then; zero: it has not been seen yet
+	isCopy    bool
+	granted   int64 // its TTL at the destination
+	created   bool  // this mirror has granted the copy since the last Refresh
+	lapsed    bool  // the copy may have expired since then, and taken its keys along
+	ended     bool  // the original has ended
 }
 
 // Replica implements Space.
 func (v *V3) Replica(m Mirror) Replica {
 	return &v3Replica{
-		source: m.Source.(*V3), to: v, once: m.Once, tracked: map[int64]*trackedLease{}, found: map[int64]bool{},
+		source: m.Source.(*V3), to: v, mirror: m, tracked: map[int64]*trackedLease{}, found: map[int64]bool{},
 	}
 }
 
 func (r *v3Replica) Found(n *client.Node) {
-	if n.Lease != 0 && !r.once {
+	if n.Lease != 0 && !r.mirror.Once {
 		r.found[n.Lease] = true
 	}
 }
@@ -57,7 +58,9 @@ func (r *v3Replica) Found(n *client.Node) {
 // Track also refreshes, because a large copy takes longer than many leases last. A new lease waits
 // for the next refresh, which copies many leases at a time.
 func (r *v3Replica) Track(ctx context.Context, n *client.Node) error {
-	if r.once {
+	r.giveStandIn(n)
+	if r.mirror.Once {
+		clear(r.tracked)
 		return nil
 	}
 	if n.Lease != 0 && r.tracked[n.Lease] == nil {
@@ -71,7 +74,7 @@ func (r *v3Replica) Track(ctx context.Context, n *client.Node) error {
 
 // Write gives a single copy the time that is left, because nobody will renew its leases.
 func (r *v3Replica) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
-	if r.once {
+	if r.mirror.Once {
 		return r.to.Write(ctx, writes, o)
 	}
 	return r.to.newWriter(r, o).write(ctx, writes)
@@ -108,7 +111,7 @@ func (r *v3Replica) Refresh(ctx context.Context) error {
 	}
 	clear(r.found)
 	if lost {
-		return fmt.Errorf("%w: a lease has ended at the destination, and lives on at the source", ErrGap)
+		return fmt.Errorf("%w: a copy may have expired, although its key lives on", ErrGap)
 	}
 	return nil
 }
@@ -161,12 +164,12 @@ func (r *v3Replica) follow(ctx context.Context, lease *trackedLease) error {
 	if err != nil {
 		return err
 	}
-	source, err := r.source.timeToLive(ctx, lease.id)
+	source, err := r.original(ctx, lease, there)
 	if err != nil {
 		return err
 	}
 	seen := !lease.expires.IsZero()
-	originalIsThere := seen && source.GrantedTTL > lease.granted
+	originalIsThere := seen && lease.standsFor == "" && source.GrantedTTL > lease.granted
 	switch {
 	case source.TTL < 0, there.TTL < 0 && originalIsThere:
 		return r.end(ctx, lease)
@@ -191,6 +194,14 @@ func (r *v3Replica) follow(ctx context.Context, lease *trackedLease) error {
 	lease.expires = asked.Add(time.Duration(there.TTL) * time.Second)
 	lease.due = asked.Add(time.Duration(min(there.TTL/3, source.TTL+1)) * time.Second)
 	return nil
+}
+
+func (r *v3Replica) original(ctx context.Context, lease *trackedLease,
+	there *pb.LeaseTimeToLiveResponse) (*pb.LeaseTimeToLiveResponse, error) {
+	if lease.standsFor != "" {
+		return r.originalOfStandIn(ctx, lease, there)
+	}
+	return r.source.timeToLive(ctx, lease.id)
 }
 
 // end revokes the copy of a lease whose original has ended.

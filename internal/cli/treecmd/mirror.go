@@ -61,6 +61,8 @@ type mirroring struct {
 	refill   refill
 	changes  int
 	told     time.Time
+
+	hasInOrderKeys bool
 }
 
 // run copies and follows, and begins again when changes were missed.
@@ -136,7 +138,8 @@ func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) 
 			err = m.write(ctx, batch)
 			m.refill.lastEvent = time.Now()
 		case <-check.C:
-			err = findGap(ctx, m.from.checkCluster, m.from.checkIndex, m.to.checkCluster, m.to.checkIndex)
+			err = findGap(ctx, m.from.checkCluster, m.from.checkIndex, m.from.checkShare,
+				m.to.checkCluster, m.to.checkIndex)
 		case <-look.C:
 			if m.refill.isOver(len(events)) {
 				return errReshaped
@@ -194,14 +197,18 @@ func (m *mirroring) withoutEchoes(ctx context.Context, writes []keyspace.Write) 
 }
 
 func (m *mirroring) write(ctx context.Context, events []*client.Response) error {
+	if err := m.insist(ctx, func() error { return m.from.addSharedExpiry(ctx, events) }); err != nil {
+		return err
+	}
 	writes := m.withoutEchoes(ctx, m.writesFor(events))
+	written := keyspace.Map(keyspace.Each(writes), func(w keyspace.Write) (*client.Node, bool) { return w.Node, !w.Remove })
 	err := m.insist(ctx, func() error {
 		if err := m.to.checkIndex(ctx); err != nil { // the writes would raise the index again
 			return err
 		}
 		for {
-			written, err := m.replica.Repeat(ctx, writes)
-			writes = writes[written:]
+			done, err := m.replica.Repeat(ctx, writes)
+			writes = writes[done:]
 			if !m.prune || !keyspace.IsWrongKind(err) {
 				return err
 			}
@@ -212,12 +219,26 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 	if err != nil {
 		return err
 	}
+	if err := m.checkInOrderKeys(ctx, written); err != nil {
+		return err
+	}
 	index := events[len(events)-1].Node.ModifiedIndex
 	m.changes, m.from.index = m.changes+len(events), max(m.from.index, index)
 	m.tell(index)
 	err = findGap(ctx, m.to.checkIndex)
 	m.written = m.to.index
 	return err
+}
+
+// checkInOrderKeys calls warnOfInOrderKeys once, for the first copied nodes that have such a key.
+func (m *mirroring) checkInOrderKeys(ctx context.Context, copied keyspace.Nodes) error {
+	if m.hasInOrderKeys {
+		return nil
+	}
+	return warnOfInOrderKeys(ctx, m.s.Console, m.to, keyspace.Map(copied, func(n *client.Node) (*client.Node, bool) {
+		m.hasInOrderKeys = m.hasInOrderKeys || indexInName(n.Key) > 0
+		return n, true
+	}))
 }
 
 // insist tries again while the destination, or the source, cannot be reached.

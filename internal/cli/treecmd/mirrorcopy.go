@@ -43,6 +43,9 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := m.checkInOrderKeys(ctx, c.want); err != nil {
+		return nil, err
+	}
 	m.copied = true
 	m.from.cluster, m.from.index = cluster, l.Index
 	m.to.cluster, m.to.index = destination, 0
@@ -61,7 +64,8 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 // mistyped name, or a cluster that has lost its data.
 func (m *mirroring) readSource(ctx context.Context, cluster string) (*keyspace.Listing, error) {
 	o := everything()
-	o.TTLs = m.once
+	o.TTLs, o.Shared = m.once, keyspace.AddSharedExpiry
+	m.from.shared, _ = keyspace.IsShared(ctx, m.from.Space, m.from.dir) // checkShare corrects a failure
 	l, err := m.s.ReadDir(ctx, m.from, m.from.dir, o)
 	if err == nil && !m.from.Flat() {
 		l = m.withoutHidden(l)

@@ -22,6 +22,7 @@ type side struct {
 	cluster, dir string
 	name         string // for messages
 	isKey        bool   // dir is a single key
+	shared       bool   // keys in dir may expire through the other API; only for the source
 	index        uint64 // the highest index that the cluster has shown; 0 before the first copy
 }
 
@@ -73,6 +74,33 @@ func (s *side) checkCluster(ctx context.Context) error {
 	}
 	if cluster != s.cluster {
 		return s.errReplaced()
+	}
+	return nil
+}
+
+// checkShare returns keyspace.ErrGap if a share has begun or ended. Keys then get or lose an expiry
+// without any event.
+func (s *side) checkShare(ctx context.Context) error {
+	shared, err := keyspace.IsShared(ctx, s.Space, s.dir)
+	if err != nil || shared == s.shared {
+		return err
+	}
+	return fmt.Errorf("%w: a share has begun or ended at the %s", keyspace.ErrGap, s.name)
+}
+
+// addSharedExpiry gives the keys of events the TTLs that they have in the other API.
+func (s *side) addSharedExpiry(ctx context.Context, events []*client.Response) error {
+	if !s.shared {
+		return nil
+	}
+	for _, event := range events {
+		n := event.Node
+		if keyspace.IsRemoval(event) || n.Dir || keyspace.Expires(n) {
+			continue
+		}
+		if err := s.AskOtherAPI(ctx, n, keyspace.AddSharedExpiry); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -1,0 +1,87 @@
+package keyspace
+
+import (
+	"context"
+	"hash/fnv"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"pando/client"
+	"pando/internal/endpoint/v2key"
+)
+
+const (
+	// sharedPatience is short, because a mirror renews no copy while it waits for IsShared.
+	sharedPatience = time.Second
+	// minStandInTTL keeps a key that is nearly over from getting a lease that needs constant renewals.
+	minStandInTTL = 10
+)
+
+// IsShared reports whether keys of a directory may expire through the other API.
+func IsShared(ctx context.Context, space Space, dir string) (bool, error) {
+	var c *client.Client
+	switch space := space.(type) {
+	case *V2:
+		c = space.Client
+	case *V3:
+		c = space.v2
+	}
+	if !strings.HasPrefix(dir, "/") {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sharedPatience)
+	defer cancel()
+	now, err := shareState(ctx, c, v2key.Clean(dir))
+	return now.Shared, err
+}
+
+// standInID is the ID of a stand-in: the lease that the copy of a shared key gets in place of the key's
+// v2 TTL. The ID follows from the name, so that a later comparison finds the copy unchanged.
+func standInID(key string) int64 {
+	h := fnv.New64a()
+	h.Write([]byte(key))
+	return int64(h.Sum64()>>3) | 1<<61
+}
+
+// giveStandIn gives a node a stand-in if it has a TTL without a lease, and otherwise drops its stand-in.
+func (r *v3Replica) giveStandIn(n *client.Node) {
+	id := standInID(n.Key)
+	if n.Lease == id {
+		return
+	}
+	if n.Lease != 0 || n.TTL == 0 {
+		delete(r.tracked, id)
+		return
+	}
+	n.Lease = id
+	if r.tracked[id] == nil {
+		r.tracked[id] = &trackedLease{id: id, standsFor: Move(n.Key, r.mirror.To, r.mirror.From)}
+	}
+	r.tracked[id].due = time.Time{} // the new TTL may be shorter
+}
+
+// originalOfStandIn describes a key's v2 TTL as if it were the original of the lease at the destination.
+func (r *v3Replica) originalOfStandIn(ctx context.Context, lease *trackedLease,
+	there *pb.LeaseTimeToLiveResponse) (*pb.LeaseTimeToLiveResponse, error) {
+	found, err := r.source.Get(ctx, lease.standsFor, client.GetOptions{Quorum: true})
+	if IsMissing(err) || (err == nil && found.Node.Dir) {
+		return &pb.LeaseTimeToLiveResponse{TTL: -1}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	n := found.Node
+	if err := r.source.AskOtherAPI(ctx, n, AddSharedExpiry); err != nil {
+		return nil, err
+	}
+	if n.TTL == 0 { // a directory can lose its TTL without a v3 event, so only a comparison helps
+		lease.lapsed = true
+	}
+	original := &pb.LeaseTimeToLiveResponse{TTL: n.TTL, GrantedTTL: max(n.TTL, minStandInTTL)}
+	if there.TTL >= 0 {
+		original.GrantedTTL = there.GrantedTTL - 1
+	}
+	return original, nil
+}
