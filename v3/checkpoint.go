@@ -18,7 +18,7 @@ import (
 // A checkpoint is a log entry that says how much time a lease has left. The next leader goes on from
 // there instead of from the whole TTL. So a renewal is answered only after another entry has cleared
 // the checkpoint. Every leader does that; Options.LeaseCheckpoints only says whether it writes new
-// ones. Pando 1.0 renews without clearing, so there are none while it is a member.
+// ones. Pando 1.0 renews without clearing, so there are none while a member's record has its level.
 // Nor are there any while an etcd may be one, which clears them only if it has the flag.
 
 const (

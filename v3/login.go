@@ -19,7 +19,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	v2auth "pando/auth"
-	"pando/internal/compat"
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/history/traffic"
 	"pando/internal/v3db"
@@ -68,9 +67,6 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		if stored && a.pace.wait(ctx, r.Name) != nil {
 			return nil, asStatus(busy(ctx))
 		}
-		if err := a.alignFirstRelease(ctx, token); err != nil {
-			return nil, asStatus(err)
-		}
 		answer, err := change[*pb.AuthenticateResponse](ctx, a, &pb.InternalRaftRequest{
 			Authenticate: &pb.InternalAuthenticateRequest{Name: r.Name, SimpleToken: token},
 		})
@@ -78,20 +74,6 @@ func (a *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 			return answer, err
 		} // else the password may have been changed since it was checked
 	}
-}
-
-// alignFirstRelease prepares a login with that secret for members that run Pando 1.0. They end the
-// token in the index of their database, which each one's snapshots and backups move. A login of nobody
-// fails, and sets that index to one that all members know.
-func (a *authServer) alignFirstRelease(ctx context.Context, secret string) error {
-	if secret == "" || !compat.Published(a.options.Store.View()).HasFirstRelease() { // signed tokens have no secret, and no index
-		return nil
-	}
-	_, err := a.proposer.write(ctx, &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{}})
-	if errors.Is(err, auth.ErrAuthFailed) {
-		return nil
-	}
-	return err
 }
 
 // checkPassword returns the revision of the users at which the password was right. An unknown user takes as long as a known one.

@@ -45,6 +45,9 @@ func Reports(m store.Member) bool { return m.Pando >= store.LevelChecked }
 // Repairs is false of a member whose record shows that it cannot repair another one.
 func Repairs(m store.Member) bool { return m.Pando >= levelTxn }
 
+// MayRunFirstRelease reports whether Pando 1.0 has written a member's record, or may start in its place.
+func MayRunFirstRelease(m store.Member) bool { return m.Pando == store.LevelV3 }
+
 // StartsFirstRelease reports whether a command is the one by which Pando 1.0 publishes its record.
 func StartsFirstRelease(c *store.Command) bool {
 	level, _ := store.PublishedLevel(c)
@@ -57,8 +60,8 @@ func StartsOldRules(c *store.Command) bool {
 	return level > store.LevelEtcd && level < store.LevelChecked
 }
 
-// Placeholder is the level that stands for a member which has never started. Pando 1.0 may start in
-// that place, unless the cluster is self-managed: it has no --join to get a certificate with.
+// Placeholder is the level that stands for a member which has never started. Pando 1.0 may try to
+// start in that place, unless the cluster is self-managed: 1.0 has no --join to get a certificate with.
 func Placeholder(selfManaged bool) int {
 	if selfManaged {
 		return store.LevelChecked
@@ -95,15 +98,10 @@ func (a Abilities) AllPando() bool { return a.records.Level() > store.LevelEtcd 
 // large directory in steps, and can end a share with the keys in one API only.
 func (a Abilities) FullShares() bool { return a.records.Level() >= store.LevelChecked }
 
-// Standbys reports whether every leader leaves it to a client to promote a standby.
-func (a Abilities) Standbys() bool { return a.records.Level() >= store.LevelChecked }
-
-// AtFirstRelease reports whether Pando 1.0 is the oldest program among the members.
-func (a Abilities) AtFirstRelease() bool { return a.records.Level() == store.LevelV3 }
-
-// HasFirstRelease reports whether any member may run Pando 1.0.
+// HasFirstRelease reports whether any member's record has the level of Pando 1.0. Such a member is
+// kept out, but entries are still applied by this level, as they were when old logs were written.
 func (a Abilities) HasFirstRelease() bool {
-	return slices.ContainsFunc(a.members(), func(m store.Member) bool { return m.Pando == store.LevelV3 })
+	return slices.ContainsFunc(a.members(), MayRunFirstRelease)
 }
 
 // HasPando reports whether Pando has written any member's record.

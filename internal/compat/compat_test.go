@@ -29,17 +29,17 @@ func clusterOf(version string, other int) *store.Store {
 }
 
 func TestAbilities(t *testing.T) {
-	type can struct{ allPando, shares, standbys, atFirst, hasFirst, v3, starting bool }
+	type can struct{ allPando, shares, hasFirst, v3, starting bool }
 	for other, want := range map[int]can{
 		etcd:   {},
-		first:  {allPando: true, atFirst: true, hasFirst: true, v3: true},
-		Own:    {allPando: true, shares: true, standbys: true, v3: true},
-		absent: {allPando: true, shares: true, standbys: true, starting: true},
+		first:  {allPando: true, hasFirst: true, v3: true},
+		Own:    {allPando: true, shares: true, v3: true},
+		absent: {allPando: true, shares: true, starting: true},
 	} {
 		s := clusterOf("2.3.0", other)
 		for _, a := range []Abilities{Applied(s), Published(s.View())} {
 			why, starting := a.WhyNoV3()
-			got := can{a.AllPando(), a.FullShares(), a.Standbys(), a.AtFirstRelease(), a.HasFirstRelease(), why == "", starting}
+			got := can{a.AllPando(), a.FullShares(), a.HasFirstRelease(), why == "", starting}
 			if got != want {
 				t.Errorf("beside level %d: got %+v, want %+v", other, got, want)
 			}

@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
-	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"google.golang.org/protobuf/proto"
@@ -191,17 +190,6 @@ func recreated(tx backend.UnsafeReader, revision int64) map[mvcc.Revision]bool {
 		}
 	}
 	return puts
-}
-
-// EndsFirstRelease reports whether a proposal is a compaction that a member of Pando 1.0.0 would
-// not survive. Any goroutine may call it.
-func (d *Database) EndsFirstRelease(e *raftpb.Entry) bool {
-	r := requestIn(e, fieldCompaction)
-	if r == nil || !d.IsOpen() {
-		return false
-	}
-	revision := r.Compaction.GetRevision()
-	return revision > d.kv.FirstRev() && revision <= d.kv.Rev() && d.lastWithoutRecreated(revision) < revision
 }
 
 // lastWithoutRecreated returns the latest revision, up to the given one, that recreates no key.

@@ -6,8 +6,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/compat"
@@ -100,7 +98,7 @@ func (p Proposal) End() {
 }
 
 // checkShared is Database.checkShared before the proposal, for the transactions that Pando 1.0 judges
-// wrongly. While it is in the cluster, all members have to apply them as it does.
+// wrongly. While a member's record has its level, all members apply them as it does.
 func (p Preflight) checkShared(ctx context.Context, r *pb.InternalRaftRequest) error {
 	d := p.db
 	if !d.sharing.Lax() || !d.sharing.Any() || !anyOp(r.Txn, deletesEmptyRange) {
@@ -112,14 +110,10 @@ func (p Preflight) checkShared(ctx context.Context, r *pb.InternalRaftRequest) e
 	return d.checkShared(r, d.sharing.Published(), d.kv)
 }
 
-// Encode is the inverse of Decode. It refuses an entry that would stop a member.
+// Encode is the inverse of Decode. It also takes names that are not UTF-8.
 func (p Preflight) Encode(r *pb.InternalRaftRequest) ([]byte, error) {
 	if data, err := proto.Marshal(r); err == nil {
 		return data, nil
-	}
-	if compat.Published(p.db.options.Store.View()).HasFirstRelease() {
-		return nil, status.Error(codes.FailedPrecondition,
-			"etcdserver: not capable: a name is not UTF-8, and a member runs pando 1.0: upgrade it first")
 	}
 	return appendFields(nil, r.ProtoReflect())
 }

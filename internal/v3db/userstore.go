@@ -24,7 +24,7 @@ import (
 )
 
 // userStore is etcd's store of users, roles and tokens, made to agree with the other programs that
-// write and apply the log: etcd 3.4, etcd 3.5 and Pando 1.0.
+// write and apply the log: etcd 3.4 and etcd 3.5.
 //
 // A simple token is SECRET.INDEX. The secret is in the login's entry, but each of those programs
 // derives another index from it. This store files tokens under index 0, accepts them with any index,
@@ -36,9 +36,7 @@ type userStore struct {
 	owners    owners
 	lifetimes *lifetimes
 
-	// The entry at hand, and the last one before it that reached the database. The apply goroutine
-	// owns both.
-	entry, previous uint64
+	entry uint64 // the index of the entry at hand; the apply goroutine owns it
 }
 
 // openTokens reads the keys that tokens are signed with, if they are.
@@ -72,11 +70,7 @@ func (d *Database) openAuth() {
 }
 
 // applying is called for each v3 request and each shared write before it is carried out.
-func (u *userStore) applying(index uint64) {
-	if index != u.entry {
-		u.previous, u.entry = u.entry, index
-	}
-}
+func (u *userStore) applying(index uint64) { u.entry = index }
 
 // install switches to the database of a snapshot. If users or roles have changed, all simple tokens
 // end: the snapshot does not tell which of them the entries that it replaces would have ended.
@@ -107,10 +101,7 @@ func (u *userStore) Authenticate(ctx context.Context, name, password string) (*p
 
 // tokenIndex is the index that other members expect in the token of the entry at hand.
 func (u *userStore) tokenIndex() uint64 {
-	switch cluster := compat.Applied(u.cluster); {
-	case cluster.HasFirstRelease():
-		return u.previous // see alignFirstRelease in package v3
-	case cluster.Before35():
+	if compat.Applied(u.cluster).Before35() {
 		return u.entry
 	}
 	return u.entry - 1

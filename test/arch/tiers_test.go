@@ -55,7 +55,7 @@ func (f testFunc) isLong() bool {
 // runsInCI reports whether `make test`, the race detector or one of CI's suites runs the test. A test
 // that names a release does not count, because CI builds only two releases.
 func (f testFunc) runsInCI(suites []string) bool {
-	if calls(f.Body, "need", "Full", "Etcd238", "Etcd35", "OldEtcd") || calls(f.Body, "server", "Release", "ReleaseFunc") {
+	if calls(f.Body, "need", "Full", "Etcd238", "Etcd35", "OldEtcd") || calls(f.Body, "server", "Release") {
 		return false
 	}
 	raced := !strings.HasPrefix(f.file.dir, "test/") && !calls(f.Body, "need", "NoRaceDetector")

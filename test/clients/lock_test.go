@@ -89,7 +89,7 @@ func mustWait(t *testing.T, s *server.Server, waiter <-chan error) {
 func TestEarlierReleaseSharesLocks(t *testing.T) {
 	parallel(t)
 	s := server.Start(t, server.Options{})
-	old, current := server.ReleaseOrLast(t, "1.5.0"), server.Build(t)
+	old, current := server.LastRelease(t), server.Build(t)
 	for holder, rival := range map[string]string{old: current, current: old} {
 		lock := slices.Concat(server.PatientFlags, []string{"--endpoints", s.Endpoint, "lock", "--ttl", "600"})
 		cmd := exec.Command(holder, slices.Concat(lock, []string{"a", "--", rival}, lock, []string{"--timeout", "1", "a", "--", "true"})...)

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -90,37 +89,6 @@ func TestAWriteNamesItsClientAfterThatHasLeft(t *testing.T) {
 		at(t, leader).want(key, "v2 set "+key)
 		return true
 	})
-}
-
-func TestBesideRelease10(t *testing.T) {
-	t.Parallel()
-	c := cluster.New(t, cluster.Options{Size: 2})
-	ours, old := c.Members()[0], c.Members()[1]
-	release := cluster.Binary{Path: server.Release(t, "1.0.0")}
-	old.Become(release)
-	c.StartAll()
-	ours.MustPut("/a", "1")
-	old.MustPut("/a", "2")
-	at(t, ours).wantGap("/a", "v2 set /a; v2 set /a (nobody)", "member m1 keeps no records")
-	// The client goes on to a member that has records and a past.
-	for _, words := range [][]string{{"history", "/a"}, {"top", "--once"}, {"ls", "--v3", "--at=0s"}} {
-		server.Eventually(t, words[0]+" at the old member", func() error {
-			args := append([]string{"--endpoints", old.Endpoint}, words...)
-			if out, err := exec.CommandContext(t.Context(), server.Build(t), args...).CombinedOutput(); err != nil {
-				return fmt.Errorf("%w: %s", err, out)
-			}
-			return nil
-		})
-	}
-
-	ours.Stop()
-	ours.Become(release) // on a directory with our files
-	ours.Start()
-	ours.MustPut("/a", "3")
-	ours.Stop()
-	ours.Become(cluster.Binary{})
-	ours.Start()
-	at(t, ours).wantGap("/a", "v2 set /a; v2 set /a (nobody)", "gap: changes between")
 }
 
 func TestACrashAndALease(t *testing.T) {

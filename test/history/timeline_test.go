@@ -3,12 +3,10 @@
 package history
 
 import (
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
@@ -51,29 +49,6 @@ func TestOnlyTheReadOfHealthLeavesNoWarning(t *testing.T) {
 	_, _ = ann.Get(ctx, "health") // a line about this refusal would be ann's only line of the minute
 	_, _ = ann.Put(ctx, "health", "")
 	guest.as("root:r").status("", "permission denied  .*user=ann method=.*/Put key=health")
-}
-
-func TestTimelineDuringAnUpgradeFrom17(t *testing.T) {
-	t.Parallel()
-	old := server.Release(t, "1.7.0")
-	c := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Binary: cluster.At(t, old)})
-	m := c.Members()
-	for _, member := range m {
-		at(t, member).as("ann:a").do(4, "PATCH /v2/keys/"+member.Name)
-	}
-	m[0].Stop()
-	m[0].Become(cluster.At(t, server.Build(t)))
-	m[0].Start()
-	at(t, m[0]).as("bob:b").do(4, "PATCH /v2/keys/new")
-	for _, through := range m[:2] {
-		at(t, through).status("--no-sync", "WARN +m0 .*user=ann.*/m0", "WARN +m1 .*/m1", "WARN +m2 .*/m2", "WARN +m0 .*user=bob")
-	}
-	at(t, m[0]).status("-o json", `"member": ?"m0",\s*"level": ?"warn",\s*"message": ?"[^"]+",\s*"details": ?"[^"]+/m0",`+
-		`\s*"first": ?"[^"]+",\s*"last": ?"[^"]+",\s*"count": ?1,\s*"clients": ?true\s*}`)
-	server.Until(t, "the old client shows the new member's entry", func() bool {
-		out, _ := exec.Command(old, "status", "--endpoints", m[0].Endpoint).Output() // a problem sets the exit status
-		return strings.Contains(string(out), "user=bob")
-	})
 }
 
 func TestTimelineNamesARestoreOnce(t *testing.T) {

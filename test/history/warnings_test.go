@@ -5,7 +5,6 @@ package history
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -135,11 +134,7 @@ func TestWarningsOfAllMembers(t *testing.T) {
 	c.MoveLeader(m[0])
 	at(t, m[0]).status("--since 1h", "a client has moved the leadership")
 
-	m[2].Stop()
-	m[2].Become(cluster.At(t, server.Release(t, "1.6.0")))
-	m[2].Start()
-	server.AwaitAnswer(t, all, http.StatusOK, "member m2 keeps no records")
-	at(t, m[2]).status("--since 1h", "m1 +planted 0", "m0 +m1 has stopped", "member m2 keeps no records")
+	at(t, m[2]).status("--since 1h", "m1 +planted 0", "m0 +m1 has stopped")
 
 	c.Isolate(m[1])
 	out := at(t, m[0]).status("", `shortened from \d+ lines`)

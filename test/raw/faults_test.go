@@ -200,40 +200,14 @@ func TestWaitsLeaveAMemberThatIsCutOffOrStops(t *testing.T) {
 	proxied(200)
 }
 
-func TestOlderServersLackTheRoute(t *testing.T) {
-	for name, options := range map[string]func(*testing.T) server.Options{
-		"pando": func(t *testing.T) server.Options { return server.Options{Binary: server.Release(t, "1.2.0")} },
-		"etcd": func(t *testing.T) server.Options {
-			need.Test(t, need.Program("etcd"))
-			return server.Options{Binary: "etcd", Args: []string{"--enable-v2"}}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			older := server.Start(t, options(t))
-			server.Put(t, older.Endpoint, "/k", "kept")
-			direct(t, older.Endpoint).want(404, "PUT /v2/raw/k lost")
-			getWait(t, older.Endpoint, "/k").Exits(t, 0, "kept")
-			waiting := getWait(t, older.Endpoint, "/late")
-			server.Put(t, older.Endpoint, "/late", "there")
-			waiting.Exits(t, 0, "there")
-		})
-	}
-}
-
-// The route adds nothing to the log, so it works while the other members run an earlier release.
-func TestBesideOlderMembers(t *testing.T) {
+func TestEtcdLacksTheRoute(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.At(t, server.Release(t, "1.2.0"))})
-	upgraded := c.Without(c.AwaitLeader())[0]
-	upgraded.Stop()
-	upgraded.Become(cluster.At(t, ""))
-	upgraded.Start()
-	w, older := direct(t, upgraded.Endpoint), c.Without(upgraded)[0]
-	wait := w.knowing(put(t, upgraded, "/k", "\xff")).wait("/k")
-	server.AwaitAnswer(t, older.Endpoint+"/v2/keys/k?encoding=base64", 200, `"value64":"/w=="`)
-	older.MustPut("/k", "from the older one")
-	if a := wait(200); a.body != "from the older one" {
-		t.Error(a)
-	}
+	need.Test(t, need.Program("etcd"))
+	older := server.Start(t, server.Options{Binary: "etcd", Args: []string{"--enable-v2"}})
+	server.Put(t, older.Endpoint, "/k", "kept")
+	direct(t, older.Endpoint).want(404, "PUT /v2/raw/k lost")
+	getWait(t, older.Endpoint, "/k").Exits(t, 0, "kept")
+	waiting := getWait(t, older.Endpoint, "/late")
+	server.Put(t, older.Endpoint, "/late", "there")
+	waiting.Exits(t, 0, "there")
 }

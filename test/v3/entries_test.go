@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -13,7 +12,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
@@ -47,7 +45,7 @@ func compactAndRead(t *testing.T, revision int64, endpoints ...string) {
 	}
 }
 
-// TestRecreatedKeyOutlivesCompaction, whether the last release wrote it or this version.
+// TestRecreatedKeyOutlivesCompaction, whether 1.0.0 wrote it or this version.
 func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
@@ -57,37 +55,6 @@ func TestRecreatedKeyOutlivesCompaction(t *testing.T) {
 	s := start(t, old.Dir)
 	compactAndRead(t, revision, s.Endpoint)
 	compactAndRead(t, recreate(t, connect(t, s)), s.Endpoint)
-}
-
-// TestCompactionSparesTheRelease: no compaction is proposed that would end a member of 1.0.0.
-func TestCompactionSparesTheRelease(t *testing.T) {
-	need.Long(t)
-	t.Parallel()
-	members := besideRelease(t, cluster.Options{}).Members()
-	old := content.Connect(t, members[0].Endpoint)
-	revision := recreate(t, old)
-	compactAndRead(t, revision, members[1].Endpoint, members[0].Endpoint)
-	if _, err := old.Get(t.Context(), "m", clientv3.WithRev(revision-1)); err != nil {
-		t.Errorf("the compaction did not stop short: %v", err)
-	}
-}
-
-// TestCompactionByTheRelease: a leader of this version keeps it out of the log.
-func TestCompactionByTheRelease(t *testing.T) {
-	need.Long(t)
-	t.Parallel()
-	c := besideRelease(t, cluster.Options{Steady: true}) // only this leader may drop the compaction
-	old, leader := content.Connect(t, c.Members()[0].Endpoint), c.Members()[1]
-	revision := recreate(t, content.Connect(t, leader.Endpoint))
-	c.MoveLeader(leader)
-	var asking sync.WaitGroup
-	t.Cleanup(asking.Wait)
-	asking.Go(func() { _, _ = old.Compact(t.Context(), revision) }) // it gets no answer
-	leader.AwaitLog("dropped a compaction")
-	if _, err := old.Put(t.Context(), "later", ""); err != nil {
-		t.Fatal(err)
-	}
-	compactAndRead(t, revision+1, cluster.Endpoints(c.Members())...)
 }
 
 // putNested sends a put in a transaction that so many others enclose.

@@ -127,7 +127,7 @@ func TestNoEmptyPasswordByReplay(t *testing.T) {
 	need.Long(t)
 	need.Test(t, need.Program("etcd"))
 	t.Parallel()
-	for _, c := range []struct{ writer, reader string }{{"", "etcd"}, {"", server.Release(t, "1.0.0")}, {server.Release(t, "1.0.0"), ""}} {
+	for _, c := range []struct{ writer, reader string }{{"", "etcd"}, {server.Release(t, "1.0.0"), ""}} {
 		dir := replayAfter(t, server.Options{Binary: c.writer, Args: []string{cheap}}, func(s *server.Server) {
 			root, ctx := as(t, s, "root"), t.Context()
 			if err := errors.Join(second(root.UserAdd(ctx, "bob", "bobpw")), second(root.UserChangePassword(ctx, "ann", "")),

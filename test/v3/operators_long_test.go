@@ -14,16 +14,22 @@ import (
 	"pando/test/harness/server/content"
 )
 
-// TestThirdIsAnEarlierRelease: the member that was absent at the first write has the same keys, or stops.
-func TestThirdIsAnEarlierRelease(t *testing.T) {
+// The member that was absent at the first write has a placeholder. Pando 1.0 gets nothing in that
+// place, and this version does.
+func TestThirdIsTooOld(t *testing.T) {
 	t.Parallel()
 	c, third := twoOfThree(t)
-	third.Become(cluster.At(t, server.Release(t, server.BeforeV3)))
-	third.Launch()
-	if err := third.Wait(cluster.Patience); third.Running() || err == nil || !strings.Contains(third.Log(), "later version") {
-		t.Fatalf("a pando without v3: %v\n%s", err, third.Log())
-	}
 	third.Become(cluster.At(t, server.Release(t, "1.0.0")))
+	third.Launch()
+	for _, m := range c.Without(third) {
+		m.AwaitLog("runs pando 1.0")
+		m.MustPut("/k", "written")
+	}
+	if strings.Contains(third.Log(), "published") {
+		t.Errorf("1.0.0 has taken part:\n%s", third.Log())
+	}
+	third.Kill()
+	third.Become(cluster.At(t, ""))
 	third.Start()
 	sameKeys(t, c)
 	c.SameTree()
@@ -32,8 +38,10 @@ func TestThirdIsAnEarlierRelease(t *testing.T) {
 // TestStandbyOutlastsTheRelease: a member that ran 1.0 when the learner was added leads after its upgrade.
 func TestStandbyOutlastsTheRelease(t *testing.T) {
 	t.Parallel()
-	c := three(t, "--snapshot-count", "5")
-	leader := c.AwaitLeader()
+	c := cluster.Start(t, cluster.Options{
+		Size: 3, Direct: true, Binary: cluster.At(t, server.LastRelease(t)), Args: []string{"--snapshot-count", "5"},
+	})
+	voters, leader := c.Members(), c.AwaitLeader()
 	old := c.Without(leader)[0]
 	old.Stop()
 	old.Become(cluster.At(t, server.Release(t, "1.0.0")))
@@ -42,9 +50,14 @@ func TestStandbyOutlastsTheRelease(t *testing.T) {
 	for range 20 {
 		old.MustPut("/until", "a snapshot covers the addition")
 	}
-	old.Stop()
-	old.Become(cluster.At(t, ""))
-	old.Start()
+	for _, m := range voters {
+		m.Stop()
+		m.Become(cluster.At(t, ""))
+	}
+	for _, m := range voters {
+		m.Launch()
+	}
+	c.AwaitReady(voters...)
 	c.MoveLeader(old)
 	overtake(t, c, old, id)
 	promote(t, c, leader, id)

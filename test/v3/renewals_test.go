@@ -32,7 +32,7 @@ func besideRelease(t *testing.T, o cluster.Options) *cluster.Cluster {
 	t.Helper()
 	o.Size, o.Binary = 3, cluster.Chosen(t)
 	c := cluster.New(t, o)
-	c.Members()[0].Become(cluster.At(t, server.Release(t, "1.0.0")))
+	c.Members()[0].Become(cluster.At(t, server.LastRelease(t)))
 	c.StartAll()
 	return c
 }
@@ -46,8 +46,8 @@ func TestRenewalsInABurst(t *testing.T) {
 	leases := []*clientv3.LeaseGrantResponse{grantFor(t, client, 600), {ID: 1}, grantFor(t, client, 700)}
 	for _, leader := range c.Members()[:2] {
 		c.MoveLeader(leader)
-		for i, count := range []int{10, 600, 600} { // the release is slow at it
-			renewInABurst(t, content.Connect(t, c.Members()[i].Endpoint), leases, count)
+		for _, m := range c.Members() {
+			renewInABurst(t, content.Connect(t, m.Endpoint), leases, 600)
 		}
 	}
 }

@@ -64,14 +64,14 @@ func TestStatusWithoutThePage(t *testing.T) {
 	awaitStatus(t, s.Endpoint, `leader +1\.`, "are not checked", "No problems")
 }
 
-// The first member runs an earlier release. 1.4.0 sends no verdict.
+// The first member runs the last release.
 func TestStatusOfSitesAndALostQuorum(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3})
 	all := c.Members()
-	version := server.VersionOrLast("1.4.0")
-	all[0].Become(cluster.At(t, server.Release(t, version)))
+	version := server.LastVersion()
+	all[0].Become(cluster.At(t, server.LastRelease(t)))
 	all[0].Launch("--site", "fra")
 	all[1].Launch("--site", "fra")
 	all[2].Launch("--site", "oslo", "--avoid-leadership")

@@ -95,7 +95,7 @@ func (r Reader) get(ctx context.Context, dir string, at client.At,
 	if !errors.Is(err, client.ErrNoPast) || at != (client.At{}) {
 		return found, past, err
 	}
-	past = &client.Past{Shares: r.oldShares(ctx)}
+	past = &client.Past{}
 	for above := path.Dir(path.Clean(dir)); above != keyspace.Root; above = path.Dir(above) {
 		if parent, err := r.Client.Get(ctx, above, client.GetOptions{}); err == nil && parent.Node.Expiration != nil {
 			past.ExpiresAbove = true
@@ -140,9 +140,10 @@ func (r Reader) addSharedTTLs(ctx context.Context, side *Side, at client.At) err
 	}
 	dir := path.Clean(r.Dir)
 	now, err := r.Client.Moment(ctx, client.At{}, dir)
-	if errors.Is(err, client.ErrNoPast) {
-		side.Shares = r.oldShares(ctx)
-	} else if err != nil && ctx.Err() == nil { // the port may speak gRPC alone
+	if errors.Is(err, client.ErrNoPast) { // etcd, which has no shares
+		return context.Cause(ctx)
+	}
+	if err != nil && ctx.Err() == nil { // the port may speak gRPC alone
 		r.Warn("cannot ask over HTTP whether these keys are shared, and so may have a TTL in the v2 API: " + err.Error())
 	}
 	if mayHaveEnded := now.EverShared && at != (client.At{}); err != nil || !now.Shared && !mayHaveEnded {
@@ -181,17 +182,6 @@ func (r Reader) sharesWithoutV2(ctx context.Context, dir string) []string {
 	shares, err := r.Client.Shares(ctx)
 	if err != nil {
 		return []string{strings.TrimSuffix(path.Dir(dir), "/")}
-	}
-	return shares
-}
-
-// oldShares asks a server without a past for the shares that overlap the directory. etcd has none,
-// but Pando 1.0 may.
-func (r Reader) oldShares(ctx context.Context) []string {
-	shares, _ := r.Client.Shares(ctx)
-	apart := func(dir string) bool { return !keyspace.Within(dir, r.Dir) && !keyspace.Within(r.Dir, dir) }
-	if shares = slices.DeleteFunc(shares, apart); len(shares) > 0 {
-		r.Warn("this server cannot tell which shared keys expire through the other API: they are taken for permanent ones")
 	}
 	return shares
 }

@@ -9,6 +9,7 @@ import (
 	"pando/internal/cluster/status/overview"
 	"pando/internal/guard/access"
 	"pando/internal/wait"
+	"pando/raft"
 	"pando/store"
 )
 
@@ -68,6 +69,11 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	v := r.Member.View()
 	now.UnprotectedV2 = passwords.V3 && !passwords.V2 && openV2 && hasUnsharedV2Key(v)
 	now.UnprotectedV3 = passwords.V2 && openV3 && r.Member.Database().HasKeys(v.Shares...)
+	for _, m := range v.Members() {
+		if r.Links.TooOld(m.ID) {
+			now.KeepsOut = append(now.KeepsOut, raft.FormatID(m.ID))
+		}
+	}
 	now.Overdue = map[string]float64{}
 	for _, c := range r.Ports.ReviewCertificates() {
 		left := time.Until(c.Expires).Seconds()

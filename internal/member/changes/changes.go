@@ -19,7 +19,6 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/compat"
 	"pando/internal/host"
 	"pando/internal/member"
 	"pando/internal/member/outcome"
@@ -60,12 +59,7 @@ func (cs *Changes) AddMember(ctx context.Context, peerURLs []string) (store.Memb
 // AddStandby adds a learner that stays one until Promote.
 func (cs *Changes) AddStandby(ctx context.Context, peerURLs []string) (uint64, error) {
 	id := cs.newID(peerURLs)
-	err := cs.carryOut(ctx, change{Method: http.MethodPost, ID: id, PeerURLs: peerURLs, Standby: true})
-	if err == nil && !compat.Published(cs.m.View()).Standbys() && cs.m.Compat.Etcd3() == "" {
-		cs.m.Log.Warn("a member may run pando 1.0, which promotes every learner while it leads: upgrade it",
-			zap.String("learner", raft.FormatID(id)))
-	}
-	return id, err
+	return id, cs.carryOut(ctx, change{Method: http.MethodPost, ID: id, PeerURLs: peerURLs, Standby: true})
 }
 
 // newID makes an ID as etcd does, of the URLs and the time in seconds. It takes a later second where
@@ -151,7 +145,7 @@ func (cs *Changes) Promote(ctx context.Context, id uint64, token string) error {
 	// The leader may have promoted the member unasked. A script that adds, starts and promotes it
 	// must not fail because it came second.
 	record, _ := cs.m.View().Member(id)
-	expected := cs.m.IsLearner(id) || record.Role == store.RoleJoining || compat.Published(cs.m.View()).AtFirstRelease()
+	expected := cs.m.IsLearner(id) || record.Role == store.RoleJoining
 	for deadline := time.Now().Add(promotionPatience); ; {
 		switch err := cs.carryOut(ctx, change{Method: methodPromote, ID: id, token: token}); {
 		case expected && errors.Is(err, errNotLearner):

@@ -29,12 +29,12 @@ type change struct {
 	ID       uint64   `json:"id"`
 	PeerURLs []string `json:"peerURLs,omitempty"`
 	AsOf     uint64   `json:"asOf,omitempty"`     // see access.Admission.At
-	Standby  bool     `json:"standby,omitempty"`  // of a POST; a leader of version 1.0 ignores it
+	Standby  bool     `json:"standby,omitempty"`  // of a POST
 	IfSilent bool     `json:"ifSilent,omitempty"` // of a DELETE: see ErrMemberAnswers
 	token    string   // of a promotion: see Etcd3
 }
 
-// methodPromote makes a voter of a learner. A leader of version 1.0 does not know it.
+// methodPromote makes a voter of a learner.
 const methodPromote = "PROMOTE"
 
 // memberActions are what the records of membership changes call their methods.
@@ -132,8 +132,6 @@ func (cs *Changes) handToLeader(ctx context.Context, leader uint64, c change) er
 		return raft.ErrOvertaken
 	case status == http.StatusInternalServerError:
 		return errors.New("the leader could not carry it out")
-	case status == http.StatusBadRequest && c.Method == methodPromote: // 1.0 promotes every learner that has caught up
-		return errLearnerBehind
 	case refused == nil || refused.Message == "":
 		return errors.Join(errNoAnswer, err)
 	}

@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/fsys"
-	"pando/internal/compat"
 	"pando/internal/conn/ability"
-	"pando/internal/peers/peer"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"
@@ -22,6 +19,7 @@ import (
 // Send implements raft.Transport.
 func (l *Links) Send(ms []*raftpb.Message) {
 	if t := l.transport.Load(); t != nil && !l.awaitsRollCall() {
+		ms = l.sendable(ms)
 		l.countSent(ms)
 		t.Send(ms)
 	}
@@ -72,6 +70,8 @@ func sizeOf(m *raftpb.Message) int {
 // Process implements transport.Handler.
 func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 	switch {
+	case !l.admits(m.GetFrom()):
+		return nil // the message is lost, as in a partition
 	case m.GetType() == raftpb.MsgApp:
 		l.Stats.Received(sizeOf(m))
 		if err := l.o.Forks.MayAppend(ctx, m.GetFrom()); err != nil {
@@ -87,24 +87,11 @@ func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject():
 		l.Stats.Acknowledged(m.GetFrom(), m.GetIndex())
 	}
-	if m.GetType() == raftpb.MsgProp && compat.Published(l.m.View()).AtFirstRelease() {
-		m.Entries = slices.DeleteFunc(m.Entries, l.endsFirstRelease)
-	}
 	err := l.m.Process(ctx, m)
 	if errors.Is(err, raft.ErrStopped) {
 		return nil // the message is lost, as it would be a moment later
 	}
 	return err
-}
-
-// endsFirstRelease reports whether a forwarded proposal has to be dropped. Its client times out.
-func (l *Links) endsFirstRelease(e *raftpb.Entry) bool {
-	if !l.m.Database().EndsFirstRelease(e) {
-		return false
-	}
-	l.m.Log.Warn("dropped a compaction that would end the members of pando 1.0.0: " +
-		"compact at another revision, or through an upgraded member")
-	return true
 }
 
 // ReportUnreachable implements transport.Handler.
@@ -132,16 +119,16 @@ func (l *Links) Member(id uint64) bool {
 	return l.given[id] != nil
 }
 
-var (
-	errNotConnected = errors.New("this member is not connected to the others yet")
-	errBeforeV3     = errors.New("it runs a version of pando that knows no v3 API, and this cluster has v3 keys: upgrade it")
-)
+var errNotConnected = errors.New("this member is not connected to the others yet")
 
 // SendSnapshot implements raft.SnapshotSender.
 func (l *Links) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, open func() (io.ReadCloser, int64, error)) error {
 	t := l.transport.Load()
 	if t == nil {
 		return errNotConnected
+	}
+	if !l.admits(to) {
+		return errKeptOut
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -157,13 +144,6 @@ func (l *Links) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 		err := snapshotToEtcd3(ctx, t, to, m, open)
 		l.m.Metrics.SnapshotSent(to, err)
 		return err
-	}
-	if l.m.View().V3 {
-		// An earlier version would read all of it before it finds that the database is more than it understands.
-		status, _, err := t.Ask(ctx, to, peer.V3Path, nil)
-		if err == nil && status == http.StatusNotFound {
-			return errBeforeV3
-		}
 	}
 	err := t.SendSnapshot(ctx, to, m, open)
 	if errors.Is(err, transport.ErrNotPando) {
@@ -228,6 +208,9 @@ func (l *Links) LacksRoomForSnapshot() bool { return l.noRoom.Load() }
 func (l *Links) mayInstall(ctx context.Context, m *raftpb.Message) error {
 	if !wait.For(ctx, l.m.Replayed()) { // only the replay shows how much there is to lose
 		return ctx.Err()
+	}
+	if !l.admits(m.GetFrom()) {
+		return errKeptOut
 	}
 	return l.o.Forks.MayInstall(ctx, m.GetFrom())
 }

@@ -192,7 +192,7 @@ func (g *Gate) reserveAbsent(ctx context.Context) {
 			g.m.Insist(store.Command{Method: store.MethodDelete, Path: store.MemberPath(m.ID), Dir: true, Recursive: true})
 		default:
 			g.m.Log.Info("the v3 API opens without a member that has never been started: "+
-				"only pando 1.0 or later can start as that member",
+				"only pando can start as that member",
 				zap.String("member", raft.FormatID(m.ID)))
 		}
 	}

@@ -400,23 +400,3 @@ func TestCorruptionCheckOfEtcd33(t *testing.T) {
 	}
 	g.agreeInV2()
 }
-
-// TestDowngradeDuringAMoveFromOldEtcd: 1.8.0 keeps these etcds out, and leaves the directory usable.
-func TestDowngradeDuringAMoveFromOldEtcd(t *testing.T) {
-	withOld(t, cluster.Options{Size: 3}, func(t *testing.T, g *rig) {
-		a, b := g.Members()[0], g.Members()[1]
-		earlier := cluster.At(t, server.Release(t, "1.8.0"))
-		g.exchange(a, g.pando)
-		for _, next := range []cluster.Binary{g.pando, g.etcd} {
-			a.Stop()
-			launch(a, earlier)
-			a.AwaitLog("only pando can join")
-			server.Eventually(t, "a write without that member", func() error {
-				_, err := b.Put("/meanwhile", next.Path)
-				return err
-			})
-			g.exchange(a, next)
-			g.agreeInV2()
-		}
-	})
-}

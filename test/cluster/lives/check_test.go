@@ -24,7 +24,7 @@ import (
 
 // check reads every member by itself. No writer may run.
 func (l *life) check() {
-	for _, m := range l.readable() {
+	for _, m := range l.voters() {
 		l.checkKeys(m)
 		l.checkAlarms(m)
 		l.checkLog(m)
@@ -44,14 +44,6 @@ func (l *life) check() {
 	for _, w := range l.writers {
 		w.checked = names(l.model.dirs[w.path].keys[:]...)
 	}
-}
-
-// readable leaves out a learner, which refuses linearizable reads. 1.0.0 promotes it.
-func (l *life) readable() []*member {
-	if l.stage.program == release {
-		return l.members
-	}
-	return l.voters()
 }
 
 // checkAlive fails the test if a process has ended by itself or a writer has found a fault.
@@ -117,7 +109,7 @@ func (l *life) checkAlarms(m *member) {
 var alarming = regexp.MustCompile(`CORRUPT|panic|etcd members differ`)
 
 func (l *life) checkLog(m *member) {
-	if m.program == etcd || m.program == release {
+	if m.program == etcd || m.program == "1.0.0" {
 		return
 	}
 	for line := range strings.Lines(m.Log()) {
@@ -261,8 +253,8 @@ func refused(err error) bool {
 // compareDetails compares the members in what the model does not know. They may differ for a moment,
 // while one applies a start's entry or a compaction.
 func (l *life) compareDetails() error {
-	first := l.readable()[0]
-	for _, m := range l.readable() {
+	first := l.voters()[0]
+	for _, m := range l.voters() {
 		err := m.readCounters()
 		if err == nil && l.company != nil {
 			err = m.readOdd(l.stage.program != beside || l.company.checksRights)

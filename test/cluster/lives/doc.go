@@ -9,9 +9,9 @@
 // # Steps
 //
 // The steps include faults, backups, going back to etcd, and cloned and emptied disks. Other steps
-// change shares, passwords, members, addresses and host names. Clusters of each release since 1.0.0 are
-// upgraded under load, one member at a time. The clusters that began on 1.1.0 or later are then
-// downgraded to that release again. A random step can also downgrade one member to 1.0.0.
+// change shares, passwords, members, addresses and host names. Clusters of the last release are upgraded
+// under load, one member at a time, and downgraded again. Clusters of each release are upgraded with all
+// members stopped.
 //
 // After some steps the cluster has to recover without any command from an operator. One such step
 // imitates a power cut: it kills all members, and restarts them before DHCP has given them their

@@ -43,7 +43,7 @@ var mixedSteps = slices.Concat(
 
 func mixedPlanOf(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
-	now := stage{program: beside, wasEtcd: true, voters: pick(r, []int{2, 3, 3, 3}), snapshots: r.IntN(4) > 0}
+	now := stage{program: beside, voters: pick(r, []int{2, 3, 3, 3}), snapshots: r.IntN(4) > 0}
 	p := plan{seed: seed, begin: now}
 	first := pick(r, []string{"exchange one", "add a learner"})
 	next := mixedSteps[slices.IndexFunc(mixedSteps, func(s step) bool { return s.name == first })]

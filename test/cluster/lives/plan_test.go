@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/coreos/go-semver/semver"
+
+	"pando/test/harness/server"
 )
 
 // program is one of the constants below, or the version of an earlier release.
@@ -15,11 +17,13 @@ type program string
 
 const (
 	etcd    program = "etcd"
-	release program = "1.0.0"
 	current program = "this version"
-	mixed   program = "both versions"            // of a cluster during its upgrade from 1.0.0
+	mixed   program = "both versions"            // of a cluster during a rolling upgrade
 	beside  program = "etcd beside this version" // of a cluster until its move is finished
 )
+
+// release is the last release, which works in one cluster with this version.
+var release = program(server.LastVersion())
 
 // atLeast reports whether p is the given release of Pando, or a later version.
 func (p program) atLeast(version string) bool {
@@ -30,7 +34,6 @@ func (p program) atLeast(version string) bool {
 // stage is the part of a life's state that decides which steps can come next.
 type stage struct {
 	program   program
-	wasEtcd   bool // etcd has written some of the data
 	voters    int
 	learner   bool // there is one, beside the voters
 	snapshots bool // members take one every snapshotCount entries; otherwise hardly ever
@@ -92,8 +95,7 @@ var steps = []step{
 	{"go back to etcd", 4, (*life).backToEtcd, runs(current), becomes(etcd)},
 	{"upgrade one", 8, (*life).upgradeOne, runs(release), becomes(mixed)},
 	{"upgrade all", 8, (*life).upgradeAll, runs(release, mixed), becomes(current)},
-	{"downgrade one", 2, (*life).downgradeOne, // 1.0.0 loses data after a takeover
-		func(s stage) bool { return s.program == current && !s.wasEtcd }, becomes(mixed)},
+	{"downgrade one", 2, (*life).downgradeOne, runs(current), becomes(mixed)},
 }
 
 func (s stage) pando() bool      { return s.program != etcd }
@@ -107,7 +109,6 @@ func runs(programs ...program) func(stage) bool {
 func becomes(p program) func(*stage) { return func(s *stage) { s.program = p } }
 
 func (s step) after(before stage) stage {
-	before.wasEtcd = before.wasEtcd || before.program == etcd
 	if s.effect != nil {
 		s.effect(&before)
 	}

@@ -16,7 +16,7 @@ import (
 	"pando/test/harness/server"
 )
 
-// takeOver replaces all etcds by Pandos.
+// takeOver stops all members, and starts this version in their place.
 func (l *life) takeOver() {
 	if l.coin() {
 		l.note("after kill -9")
@@ -101,7 +101,7 @@ func (l *life) stopAll(next program) {
 	}
 }
 
-// upgradeOne upgrades the first member that still runs 1.0.0.
+// upgradeOne upgrades the first member that still runs the last release.
 func (l *life) upgradeOne() {
 	i := slices.IndexFunc(l.members, func(m *member) bool { return m.program == release })
 	if i >= 0 {

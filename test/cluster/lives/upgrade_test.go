@@ -10,74 +10,69 @@ import (
 	"pando/test/harness/server"
 )
 
-// TestUpgrade upgrades a cluster of 1.0.0 member by member, under load on both APIs, with
-// a share, leases and passwords. A backup of the release is restored at the end.
-func TestUpgrade(t *testing.T) {
-	live(t, plan{
-		begin: stage{program: release, voters: 3, snapshots: true},
-		steps: named(
-			"switch v3 passwords", "switch v2 passwords", "switch the share", "write", "back up",
-			"upgrade one", "expire", "upgrade one", "compact", "upgrade all",
-			"replace the lease", "kill all", "restore",
-		),
-	})
-}
-
-// TestUpgradeFrom covers each release after 1.0.0.
-func TestUpgradeFrom(t *testing.T) {
+// TestStoppedUpgrade stops all members of each release at once, under load on both APIs, with a share,
+// leases and passwords. A backup of the release is restored at the end.
+func TestStoppedUpgrade(t *testing.T) {
+	upgrade := step{name: "upgrade with all stopped", run: (*life).takeOver, effect: becomes(current)}
 	for _, r := range server.Releases {
-		old := program(r.Version)
-		if old.atLeast("1.1.0") {
-			t.Run(r.Version, func(t *testing.T) { upgradeFrom(t, old) })
+		if r.Version == server.BeforeV3 {
+			continue
 		}
+		t.Run(r.Version, func(t *testing.T) {
+			server.Release(t, r.Version) // skips before a cluster starts
+			live(t, plan{
+				begin: stage{program: program(r.Version), voters: 3, snapshots: true},
+				steps: slices.Concat(
+					named("switch v3 passwords", "switch v2 passwords", "switch the share", "write", "back up"),
+					[]step{upgrade}, named("expire", "compact", "replace the lease", "kill all", "restore"),
+				),
+			})
+		})
 	}
 }
 
-// upgradeFrom upgrades a cluster of a release member by member under the same load, and takes it
-// back. The members keep their command lines.
-func upgradeFrom(t *testing.T, old program) {
-	server.Release(t, string(old)) // skips before a cluster starts
+// TestRollingUpgrade upgrades a cluster of the last release member by member under the same load,
+// and takes it back. The members keep their command lines.
+func TestRollingUpgrade(t *testing.T) {
+	server.LastRelease(t) // skips before a cluster starts
 	thereAndBack := func(grow []step) []step {
 		return slices.Concat(
 			named("switch the share"),
 			exchange(current, 0), named("expire"), exchange(current, 1), named("catch up by snapshot"),
 			exchange(current, 2), marked, named("kill all"),
-			exchange(old, 0), grow, exchange(old, 1, 2), named("kill all"),
+			exchange(release, 0), grow, exchange(release, 1, 2), named("kill all"),
 		)
 	}
 	t.Run("plain", func(t *testing.T) {
 		live(t, plan{
-			begin: stage{program: old, voters: 3, snapshots: true},
+			begin: stage{program: release, voters: 3, snapshots: true},
 			steps: slices.Concat(named("switch v3 passwords", "switch v2 passwords", "back up"),
 				thereAndBack(named("add a member")), named("restore")),
 		})
 	})
 	t.Run("self-managed", func(t *testing.T) {
 		live(t, plan{
-			begin: stage{program: old, voters: 3, snapshots: true, managed: true, hosts: true},
+			begin: stage{program: release, voters: 3, snapshots: true, managed: true, hosts: true},
 			steps: thereAndBack(namedIn(managedSteps, "join")),
 		})
 	})
 }
 
-func TestBackTo11(t *testing.T) { backTo(t, "1.1.0") }
-func TestBackTo12(t *testing.T) { backTo(t, "1.2.0") }
-
-// backTo lets a release replay the whole log of a cluster that this version has founded.
-func backTo(t *testing.T, old program) {
-	server.Release(t, string(old)) // skips before a cluster starts
+// TestBackToTheLastRelease lets that release replay the whole log of a cluster that this version has founded.
+func TestBackToTheLastRelease(t *testing.T) {
+	server.LastRelease(t) // skips before a cluster starts
 	for name, managed := range map[string]bool{"plain": false, "self-managed": true} {
 		t.Run(name, func(t *testing.T) {
 			live(t, plan{
 				begin: stage{program: current, voters: 3, managed: managed},
 				steps: slices.Concat(named("switch the share"), marked,
-					exchange(old, 0, 1, 2), exchange(current, 2, 1, 0)),
+					exchange(release, 0, 1, 2), exchange(current, 2, 1, 0)),
 			})
 		})
 	}
 }
 
-// marked makes sure that a release meets the mark of the founding, which 1.1.0 does not know.
+// marked makes sure that a release meets the mark of the founding.
 var marked = []step{{name: "await the mark", run: func(l *life) { l.awaitMarks(l.members) }}}
 
 // exchange returns a step for each of the numbered members, which restarts it with a program. Members

@@ -20,7 +20,7 @@ import (
 func TestMembersAreReplacedWhileOneIsAway(t *testing.T) {
 	t.Parallel()
 	for name, program := range map[string]func(testing.TB) string{
-		"1.1.0": server.ReleaseFunc("1.1.0"),
+		"the last release": server.LastRelease,
 		"etcd": func(t testing.TB) string {
 			need.Test(t, need.Program("etcd"))
 			path, _ := exec.LookPath("etcd") // it is there

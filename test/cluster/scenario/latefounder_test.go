@@ -15,7 +15,7 @@ import (
 func TestLateFounderVotesForAnotherProgram(t *testing.T) {
 	t.Parallel()
 	for name, program := range map[string]func(testing.TB) string{
-		"etcd 2.3": need.Etcd238, "1.1.0": server.ReleaseFunc("1.1.0"), "1.5.0": server.ReleaseFunc("1.5.0"),
+		"etcd 2.3": need.Etcd238, "the last release": server.LastRelease,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -163,21 +163,11 @@ func TestLeadershipWaitsForRoomOnTheOtherDisk(t *testing.T) {
 	r.awaitLeaderAt("a")
 }
 
-func TestOtherProgramsAreHandedTheLeadership(t *testing.T) {
-	t.Parallel()
-	t.Run("1.3.0", func(t *testing.T) {
-		t.Parallel()
-		handsOverTo(t, cluster.At(t, server.Release(t, "1.3.0")))
-	})
-	t.Run("etcd", func(t *testing.T) {
-		t.Parallel()
-		need.Test(t, need.Program("etcd"))
-		handsOverTo(t, cluster.At(t, "etcd"))
-	})
-}
-
 // handsOverTo starts a cluster of another program, and replaces its distant member.
-func handsOverTo(t *testing.T, program cluster.Binary) {
+func TestEtcdIsHandedTheLeadership(t *testing.T) {
+	t.Parallel()
+	need.Test(t, need.Program("etcd"))
+	program := cluster.At(t, "etcd")
 	r := newRig(t, "abc", cluster.Options{Binary: program, Args: []string{"--enable-v2"}})
 	all := r.Members()
 	for _, m := range all {

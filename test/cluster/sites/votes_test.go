@@ -83,24 +83,6 @@ func TestTwoSitesAreReportedUntilThereIsAThird(t *testing.T) {
 	r.awaitMetric(0)
 }
 
-// Members without --site are one site, and one site is no reason for a warning.
-func TestRelease13CountsAsOneSite(t *testing.T) {
-	t.Parallel()
-	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.At(t, server.Release(t, "1.3.0"))})
-	all := c.Members()
-	all[0].Become(cluster.At(t, ""))
-	c.StartAll()
-	if got := server.Metric(t, all[0].Endpoint, dependsOnSite); got != 0 {
-		t.Errorf("without --site the metric is %v", got)
-	}
-	all[0].Stop()
-	all[0].Start("--site", "a")
-	c.MoveLeader(all[0])
-	all[0].AwaitLog("the loss of the members without --site would cost the quorum")
-	all[1].MustPut("/k", "1")
-	c.SameTree()
-}
-
 func (r *rig) awaitMetric(want float64) {
 	r.t.Helper()
 	for _, m := range r.Members() {

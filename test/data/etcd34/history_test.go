@@ -12,7 +12,7 @@ import (
 	"pando/test/harness/server"
 )
 
-// etcd 3.4 and Pando 1.1.0 go on with a snapshot whose history was cut by its bytes, even to one
+// etcd 3.4 and the last release go on with a snapshot whose history was cut by its bytes, even to one
 // event, and has refreshes without values.
 func TestSnapshotWithShortHistory(t *testing.T) {
 	t.Parallel()
@@ -25,7 +25,7 @@ func TestSnapshotWithShortHistory(t *testing.T) {
 			server.Do(t, pando.Endpoint, http.MethodPut, keys.Path("/k"), "refresh", "true", "ttl", "3600")
 		}
 		stop(t, pando)
-		for _, binary := range []string{etcd, server.Release(t, "1.1.0")} {
+		for _, binary := range []string{etcd, server.LastRelease(t)} {
 			o := server.Options{Binary: binary, Dir: copied(t, pando.Dir), Args: v2}
 			if binary == etcd {
 				writeBackend(t, o.Dir)

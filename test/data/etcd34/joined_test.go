@@ -80,29 +80,23 @@ func TestMemberBehindAtTakeover(t *testing.T) {
 }
 
 // TestMemberJoinsAfterTakeover: etcd has written no snapshot, and its log has no entry that opens the
-// v3 API. The last release sends a new member that log.
+// v3 API.
 func TestMemberJoinsAfterTakeover(t *testing.T) {
 	t.Parallel()
-	for name, leader := range map[string]func(testing.TB) string{
-		"this version": server.Build, "release": server.ReleaseFunc("1.0.0"),
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := etcdCluster(t, 1)
-			first := c.Members()[0]
-			putV3(t, first, "etcd", 3)
-			exchange(t, c, leader(t))
-			added := c.Add(first)
-			added.Start()
-			putV3(t, first, "pando", 2)
-			countV3(t, c, 5)
-			added.Kill()
-			added.Start()
-			countV3(t, c, 5)
-		})
-	}
+	c := etcdCluster(t, 1)
+	first := c.Members()[0]
+	putV3(t, first, "etcd", 3)
+	exchange(t, c, server.Build(t))
+	added := c.Add(first)
+	added.Start()
+	putV3(t, first, "pando", 2)
+	countV3(t, c, 5)
+	added.Kill()
+	added.Start()
+	countV3(t, c, 5)
 }
 
-// TestMemberWithoutKeysStops: the last release left a member without its v3 keys. After an upgrade
+// TestMemberWithoutKeysStops: 1.0.0 left a member without its v3 keys. After an upgrade
 // it stops at the first entry that it would have to skip.
 func TestMemberWithoutKeysStops(t *testing.T) {
 	t.Parallel()
@@ -114,12 +108,15 @@ func TestMemberWithoutKeysStops(t *testing.T) {
 	added.Become(cluster.At(t, server.Release(t, "1.0.0")))
 	added.Start()
 	added.AwaitLog("snapshot written")
-	added.Become(cluster.At(t, ""))
 	c.Await("the promotion", cluster.Patience, func() error { return votersOnly(t, first) })
 	first.MustPut("/after", "the promotion")
 	c.SameTree()
 	putV3(t, first, "pando", 1)
-	added.Kill()
+	c.KillAll()
+	for _, m := range c.Members() {
+		m.Become(cluster.At(t, ""))
+	}
+	first.Launch()
 	for range 2 {
 		added.Launch()
 		added.AwaitLog("this member does not have them")

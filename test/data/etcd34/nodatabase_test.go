@@ -80,7 +80,6 @@ func lockOut35(t *testing.T, etcd35 string) {
 	if !barred(t, copied) {
 		t.Error("etcd 3.5 is not locked out of a copy")
 	}
-	stop(t, whole(server.Release(t, "1.0.0")))
 	stop(t, whole(etcd))
 	if etcd35 != "" {
 		server.Launch(t, server.Options{Binary: etcd35, Dir: s.Dir, Args: v2}).Exits(t, 2, "for field ConfState")

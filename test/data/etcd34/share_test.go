@@ -76,8 +76,6 @@ func TestEtcdIsLockedOutAfterKill(t *testing.T) {
 	server.Pando(t, "backup", "--data-dir", s.Dir, "--backup-dir", copied)
 	refusedByEtcd(t, copied)
 
-	whole(server.Release(t, "1.0.0")) // which writes no snapshot at its stop
-	refusedByEtcd(t, s.Dir)
 	whole("")
 	whole(etcd)
 }

@@ -88,18 +88,19 @@ func killAhead(t *testing.T, c *cluster.Cluster) {
 	}
 }
 
-// TestLateVersionOfTheRelease: 1.0.0 never corrects that version. While it leads, an upgraded
-// follower must not take the v3 API for one that has yet to be opened.
+// TestLateVersionOfTheRelease: 1.0.0 never corrects that version. After the upgrade, a
+// member must not take the v3 API for one that has yet to be opened.
 func TestLateVersionOfTheRelease(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 2, Binary: cluster.At(t, server.Release(t, "1.0.0"))})
-	old, upgraded := c.Members()[0], c.Members()[1]
-	putV3(t, old, "k", 1)
-	protectV2(t, old)
+	first, second := c.Members()[0], c.Members()[1]
+	putV3(t, first, "k", 1)
+	protectV2(t, first)
 	killAhead(t, c)
-	upgraded.Become(cluster.At(t, ""))
+	first.Become(cluster.At(t, ""))
+	second.Become(cluster.At(t, ""))
 	c.StartAll()
-	putV3(t, upgraded, "later", 1)
+	putV3(t, second, "later", 1)
 	countV3(t, c, 2)
 }
 

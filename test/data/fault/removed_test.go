@@ -77,7 +77,7 @@ func TestRemovedDirectoryComesBack(t *testing.T) {
 				if s.Kill(); special {
 					refused(t, s.Dir, "the log of this member is in "+logs)
 				}
-				for _, binary := range []string{server.Build(t), server.ReleaseOrLast(t, "1.1.0")} {
+				for _, binary := range []string{server.Build(t), server.LastRelease(t)} {
 					s = server.Start(t, server.Options{Dir: s.Dir, Binary: binary, Args: args})
 					hasAll(t, s, c)
 					s.Kill()

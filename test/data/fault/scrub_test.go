@@ -106,7 +106,7 @@ func TestScrubHeals(t *testing.T) {
 			if next := c.put(t, s, "/after", "1"); next != index+1 {
 				t.Errorf("index %d follows %d", next, index)
 			}
-			for _, binary := range []string{server.Build(t), server.ReleaseOrLast(t, "1.1.0")} {
+			for _, binary := range []string{server.Build(t), server.LastRelease(t)} {
 				s.Kill()
 				s = server.Start(t, server.Options{Dir: s.Dir, Binary: binary})
 				c.served(t, s, index)
@@ -225,7 +225,7 @@ func TestNoFalseAlarmAfterKills(t *testing.T) {
 	}
 }
 
-// TestNoFalseAlarmAfterOthers: they know nothing of the checksums. etcd 3.4 grants a lease without
+// TestNoFalseAlarmAfterOthers: etcd knows nothing of the checksums, and 3.4 grants a lease without
 // even moving the log position.
 func TestNoFalseAlarmAfterOthers(t *testing.T) {
 	t.Parallel()
@@ -236,7 +236,7 @@ func TestNoFalseAlarmAfterOthers(t *testing.T) {
 	c.load(1, 100)
 	flipIn(t, newestLog(t, s.Dir), "precious")
 	s.AwaitLog(t, "healed the damage")
-	for _, other := range []server.Options{{Binary: "etcd", Args: []string{"--enable-v2"}}, {Binary: server.ReleaseOrLast(t, "1.1.0")}} {
+	for _, other := range []server.Options{{Binary: "etcd", Args: []string{"--enable-v2"}}, {Binary: server.LastRelease(t)}} {
 		for _, defragment := range []bool{false, true} {
 			c.must(nil, s.Stop())
 			other.Dir = s.Dir

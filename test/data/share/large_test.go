@@ -133,12 +133,13 @@ func TestStepsSurviveKills(t *testing.T) {
 	awaitEqual(t, c, many+8)
 }
 
-// TestWithRelease: while Pando 1.0 is a member, nothing is proposed that it would apply otherwise.
-func TestWithRelease(t *testing.T) {
-	c := cluster.New(t, cluster.Options{Size: 2, Binary: cluster.Chosen(t)})
-	old, current := c.Members()[0], c.Members()[1]
-	old.Become(cluster.At(t, server.Release(t, "1.0.0")))
-	c.StartAll()
+// While a member has a placeholder, entries are applied by the lax rules of Pando 1.0. Nothing is
+// proposed then that those rules would judge wrongly.
+func TestWithAMemberThatHasNeverStarted(t *testing.T) {
+	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t)})
+	late, current := c.Members()[0], c.Members()[1]
+	c.Members()[2].Launch()
+	current.Start()
 	v3 := content.Connect(t, current.Endpoint)
 	fill(t, v3, many/2)
 	must.Succeed(t, v2Client(t, current.Endpoint).Share(t.Context(), "/s", ""))
@@ -146,12 +147,12 @@ func TestWithRelease(t *testing.T) {
 	if _, err := v3.Txn(t.Context()).Then(nothing, clientv3.OpPut("/s/0/0/x", "1")).Commit(); err == nil {
 		t.Error("a key below a value is accepted")
 	}
+	late.Start()
 	awaitEqual(t, c, many/2)
 }
 
-// TestRefusalAndDowngrade: the last key can still refuse a share, which has copied nothing then.
-// Pando 1.0 stops at the steps.
-func TestRefusalAndDowngrade(t *testing.T) {
+// TestLateRefusal: the last key can still refuse a share, which has copied nothing then.
+func TestLateRefusal(t *testing.T) {
 	s := server.Start(t, server.Options{})
 	v3 := content.Connect(t, s.Endpoint)
 	fill(t, v3, many/2)
@@ -161,8 +162,6 @@ func TestRefusalAndDowngrade(t *testing.T) {
 		t.Error(a)
 	}
 	server.Put(t, s.Endpoint, "/s", "there is no directory")
-	s.Kill()
-	server.Launch(t, server.Options{Dir: s.Dir, Binary: server.Release(t, "1.0.0")}).Exits(t, 1, "cannot be applied")
 }
 
 // BenchmarkBegin reports the longest wait of a write while 200,000 keys begin to be shared.

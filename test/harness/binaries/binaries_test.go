@@ -25,6 +25,6 @@ func TestBinariesBuild(t *testing.T) {
 	}
 	check("faults", config.Version, server.BuildFaults)
 	for _, r := range server.Releases {
-		check(r.Version, r.Version, server.ReleaseFunc(r.Version))
+		check(r.Version, r.Version, func(t testing.TB) string { return server.Release(t, r.Version) })
 	}
 }

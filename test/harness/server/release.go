@@ -35,13 +35,14 @@ var Releases = []struct{ Version, Commit string }{
 	{"1.12.0", "92a93e4239886099a71d6596203c52929e8399ca"},
 }
 
-func lastVersion() string { return Releases[len(Releases)-1].Version }
+// LastVersion is the version of the newest release.
+func LastVersion() string { return Releases[len(Releases)-1].Version }
 
 // Release returns the path of an earlier release's binary, which is built from this repository's
 // history. A test of a release that CI does not build is skipped without the build tag full.
 func Release(t testing.TB, version string) string {
 	t.Helper()
-	if version != "1.0.0" && version != lastVersion() {
+	if version != "1.0.0" && version != LastVersion() {
 		need.Full(t)
 	}
 	commit := commitOf(t, version)
@@ -51,27 +52,7 @@ func Release(t testing.TB, version string) string {
 // LastRelease is Release for the newest release.
 func LastRelease(t testing.TB) string {
 	t.Helper()
-	return Release(t, lastVersion())
-}
-
-// ReleaseOrLast is Release with the build tag full, and LastRelease without that tag. It keeps a
-// test in CI whose main subject is not the old release.
-func ReleaseOrLast(t testing.TB, version string) string {
-	t.Helper()
-	return Release(t, VersionOrLast(version))
-}
-
-// VersionOrLast returns the version that ReleaseOrLast builds.
-func VersionOrLast(version string) string {
-	if need.IsFull() {
-		return version
-	}
-	return lastVersion()
-}
-
-// ReleaseFunc puts off the call of Release, for a table whose rows run as subtests.
-func ReleaseFunc(version string) func(testing.TB) string {
-	return func(t testing.TB) string { return Release(t, version) }
+	return Release(t, LastVersion())
 }
 
 // commitOf returns a release's commit. A shallow clone and a source archive lack the commit, which

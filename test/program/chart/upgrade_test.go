@@ -82,12 +82,7 @@ func TestFiveReplicasUpgradeWithoutOne(t *testing.T) {
 
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	last := server.Releases[len(server.Releases)-1]
-	upgradeFrom(t, last.Version, last.Commit)
-}
-
-func TestUpgradeFromRelease12(t *testing.T) { upgradeFrom(t, "1.2.0", "413639d") }
-
-func upgradeFrom(t *testing.T, version, commit string) {
+	version, commit := last.Version, last.Commit
 	binary, old := server.Release(t, version), t.TempDir()
 	sh.Must(t, "git --git-dir .git archive "+commit+":packaging/helm/pando | tar -xC "+old)
 	useNode(t)

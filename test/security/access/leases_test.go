@@ -1,11 +1,9 @@
 package access
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,9 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/store"
 	"pando/test/harness/cluster"
-	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -149,47 +145,6 @@ func TestRevocationsHoldUpNoDistantMember(t *testing.T) {
 	for range 3 {
 		g.want(201, root2, "POST /v2/keys/open value=v")
 		g.want(200, stranger, `POST /v3/kv/put {"key":"YQ=="}`)
-	}
-}
-
-// A leader of 1.11.0 appends an empty fence when a revocation races with root's write. It then drops
-// the writes that were admitted before that fence, so a newer member has to repeat them.
-func TestEmptyFencesOfAnOlderLeader(t *testing.T) {
-	need.Long(t)
-	t.Parallel()
-	members, lead := startSteadySharing(t, cluster.At(t, server.Release(t, "1.11.0")))
-	older, newer := members.Without(lead)[0], members.Without(lead)[1]
-	newer.Kill()
-	newer.Become(cluster.Chosen(t))
-	newer.Start()
-	g := at(t, newer)
-	g.want(201, root2, "PUT /v2/keys/shut/s/kept value=v&ttl=6000")
-
-	members.Cut(lead, newer)
-	members.Delay(older, lead, 20*time.Millisecond)
-	stop := contestLease(at(t, lead), at(t, older))
-	fence := store.Command{Method: store.MethodSync, Path: "/2/"}
-	segment := filepath.Join(lead.Dir, "member", "wal", "0000000000000000-0000000000000000.wal")
-	server.Until(t, "the leader appends a fence", func() bool { return bytes.Contains(must.Read(t, segment), fence.Marshal()) })
-	stop()
-	var wg sync.WaitGroup
-	t.Cleanup(wg.Wait)
-	wg.Go(func() { g.want(201, root2, "POST /v2/keys/open value=once") })
-	g.awaitProposals(1)
-	members.Heal()
-	wg.Wait()
-
-	members.Settle()
-	members.KillAll() // so that the fences are replayed
-	for _, m := range members.Members() {
-		m.Become(cluster.Chosen(t))
-	}
-	members.StartAll()
-	for _, m := range members.Members() {
-		keys := at(t, m).want(200, root2, "GET /v2/keys/?recursive=true&quorum=true")
-		if strings.Count(keys, "once") != 1 || !strings.Contains(keys, "/shut/s/kept") {
-			t.Errorf("%v has %s", m, keys)
-		}
 	}
 }
 

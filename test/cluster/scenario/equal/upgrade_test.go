@@ -46,11 +46,16 @@ func leftWithoutKeys(t *testing.T) (c *cluster.Cluster, keeper *cluster.Member, 
 	return c, keeper, c.Without(keeper)
 }
 
+// upgrade stops all members, and starts this version on them.
 func upgrade(members ...*cluster.Member) {
 	for _, m := range members {
 		m.Stop()
+	}
+	for _, m := range members {
 		m.Become(cluster.Binary{})
 		m.Launch(often)
+	}
+	for _, m := range members {
 		m.AwaitLog("published")
 	}
 }
