@@ -14,22 +14,12 @@ type APIs struct {
 	V2InV3 string
 }
 
-// looseSwitch is the flag.Value of a switch that earlier releases ignored. It takes any text, so
-// that what started then starts now.
-type looseSwitch string
-
-func (l *looseSwitch) String() string        { return string(*l) }
-func (l *looseSwitch) Set(text string) error { *l = looseSwitch(text); return nil }
-
-// IsBoolFlag tells package flag that a word behind the flag is not its value.
-func (l *looseSwitch) IsBoolFlag() bool { return true }
-
 func apiFlags(s *flag.FlagSet) {
-	s.Var(new(looseSwitch), "enable-v2",
+	s.Bool("enable-v2", false, // the default does not count: see APIs
 		"Serve the v2 API. During a live migration from etcd 3.4 or 3.5, the default is false. It is also false after "+
 			"any migration from an etcd that meets three conditions: it was version 3.4 or later, it had v3 "+
 			"authentication on, and it had no v2 keys. Default: true.")
-	s.Var(new(looseSwitch("true")), "enable-grpc-gateway", "Serve the JSON gateway of the v3 API at /v3/.")
+	s.Bool("enable-grpc-gateway", true, "Serve the JSON gateway of the v3 API at /v3/.")
 	s.String("v2-deprecation", "not-yet",
 		"etcd's deprecation `stage` for the v2 API. not-yet has no effect. The stages write-only, "+
 			"write-only-drop-data and gone all act like --enable-v2=false. No stage deletes data.")
@@ -40,8 +30,9 @@ func apiFlags(s *flag.FlagSet) {
 }
 
 func (f *flags) apis() (a APIs) {
-	a.V2On, a.V2Off = f.switched("enable-v2")
-	_, a.GatewayOff = f.switched("enable-grpc-gateway")
+	a.V2On = f.value("enable-v2") == "true"
+	a.V2Off = f.given("enable-v2") && !a.V2On
+	a.GatewayOff = f.value("enable-grpc-gateway") == "false"
 	if a.V2InV3 = f.value("experimental-enable-v2v3"); a.V2InV3 != "" {
 		f.warn("%s is not carried out: v2 keys are kept apart, and `pando share` gives them to both APIs", f.from["experimental-enable-v2v3"])
 	}
@@ -52,18 +43,4 @@ func (f *flags) apis() (a APIs) {
 		f.warn("both the v2 and the v3 API are off: this member serves no keys")
 	}
 	return a
-}
-
-// switched reads a looseSwitch.
-func (f *flags) switched(name string) (on, off bool) {
-	switch strings.ToLower(f.value(name)) {
-	case "true", "t", "1", "yes", "y", "on":
-		return true, false
-	case "false", "f", "0", "no", "n", "off":
-		return false, true
-	case "":
-	default:
-		f.warn("%s is ignored: it must be true or false", f.from[name])
-	}
-	return false, false
 }

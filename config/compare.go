@@ -15,7 +15,6 @@ type Compare struct {
 
 // compareFlags are etcd's flags for corruption checks, as given.
 type compareFlags struct {
-	set                           *flag.FlagSet
 	initial, compact              bool
 	every, oldEvery               goTime
 	compactEvery, oldCompactEvery goTime
@@ -25,7 +24,6 @@ type compareFlags struct {
 
 func (f *flags) compareFlags(s *flag.FlagSet) {
 	c := &f.compare
-	c.set = s
 	c.every, c.oldEvery, c.compactEvery, c.oldCompactEvery = 300_000, 300_000, 60_000, 60_000
 	s.BoolVar(&c.initial, "experimental-initial-corrupt-check", true,
 		"At startup, compare this member's data with the other members' data before serving keys.")
@@ -76,16 +74,6 @@ func (f *flags) compareConfig() Compare {
 
 // leaseCheckpoints comes after compareConfig, which reads the feature gates.
 func (f *flags) leaseCheckpoints() bool { return f.compare.checkpoints || f.compare.persist }
-
-// tolerated reports whether a wrong value for a flag is only a warning, and notes that. Version 1.0
-// took any value for the flags here and for those of traces, and what started then has to start now.
-func (f *flags) tolerated(name string) bool {
-	if f.compare.set.Lookup(name) == nil && f.tracing.set.Lookup(name) == nil {
-		return false
-	}
-	f.remark(name, "the value is not understood, and is ignored")
-	return true
-}
 
 func (f *flags) scrubFlags(s *flag.FlagSet) {
 	f.cfg.scrubEvery = goTime((24 * time.Hour).Milliseconds())

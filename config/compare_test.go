@@ -30,18 +30,6 @@ func TestFeatureGatesInFile(t *testing.T) {
 	}
 }
 
-func TestWrongCompareValuesOnlyWarn(t *testing.T) {
-	for _, c := range []*Config{
-		must(t, nil, "--corrupt-check-time=soon"),
-		must(t, []string{"ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=yes"}),
-		must(t, nil, "--config-file", writeFile(t, "feature-gates: {A: true}")),
-	} {
-		if c.Compare != must(t, nil).Compare || !strings.Contains(warnings(c), "not understood") {
-			t.Errorf("%+v: %s", c.Compare, warnings(c))
-		}
-	}
-}
-
 func TestLeaseCheckpoints(t *testing.T) {
 	for arg, want := range map[string]bool{
 		"--experimental-enable-lease-checkpoint":         true,

@@ -192,10 +192,6 @@ func (f *configFile) setFlag(key, value *yaml.Node, name string) error {
 		return nil
 	}
 	text, err := f.text(value)
-	if err != nil && f.tolerated(name) {
-		f.from[name] = source
-		return nil
-	}
 	if err != nil || text == "" {
 		return err
 	}

@@ -121,12 +121,16 @@ func TestTheUserOutranksThePackagedDirectory(t *testing.T) {
 	}
 }
 
-func TestASecureMemberStillStartsWithPlainURLs(t *testing.T) {
-	for _, prefix := range []string{"PANDO_", "ETCD_"} {
-		c := must(t, append(brought(t, "Dockerfile", dirWith(t, "pki/member.crt")), "PANDO_INIT=true",
-			prefix+"LISTEN_CLIENT_URLS=http://0.0.0.0:2379", prefix+"ADVERTISE_CLIENT_URLS=http://localhost:2379"))
-		if got := listening(c.ListenClient); got != "https://0.0.0.0:2379" {
-			t.Errorf("%s: listens on %s", prefix, got)
-		}
+// Other images set etcd's variables, which a secure member ignores. Pando's own variables are meant.
+func TestPlainURLsOfASecureMember(t *testing.T) {
+	environ := func(prefix string) []string {
+		return append(brought(t, "Dockerfile", dirWith(t, "pki/member.crt")), "PANDO_INIT=true",
+			prefix+"LISTEN_CLIENT_URLS=http://0.0.0.0:2379", prefix+"ADVERTISE_CLIENT_URLS=http://localhost:2379")
+	}
+	if got := listening(must(t, environ("ETCD_")).ListenClient); got != "https://0.0.0.0:2379" {
+		t.Errorf("it listens on %s", got)
+	}
+	if _, err := parse(nil, environ("PANDO_")); err == nil || !strings.Contains(err.Error(), "TLS only") {
+		t.Errorf("got %v, want a refusal", err)
 	}
 }

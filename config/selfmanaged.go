@@ -124,7 +124,6 @@ func (f *flags) enroll() error {
 		return contradiction("%s cannot be used with --init and --join, with which a cluster finds its members "+
 			"and makes its certificates by itself", other)
 	}
-	f.dropImageURLs()
 	if !f.listenPeer.given && !f.given("peer-bind-addr") && !f.given("peer-addr") {
 		f.listenPeer.texts, f.listenPeer.given = []string{"https://0.0.0.0:2380"}, true
 	}
@@ -132,22 +131,6 @@ func (f *flags) enroll() error {
 		f.listenClient.texts, f.listenClient.given = []string{"https://0.0.0.0:2379"}, true
 	}
 	return nil
-}
-
-// dropImageURLs forgets the http URLs that the image of 1.1.0 sets, and that users have copied.
-func (f *flags) dropImageURLs() {
-	for _, image := range []struct {
-		flag, url string
-		list      *urlList
-	}{
-		{"listen-client-urls", "http://0.0.0.0:2379", &f.listenClient},
-		{"advertise-client-urls", "http://localhost:2379", &f.advertiseClient},
-	} {
-		if name := ownPrefix + variable(image.flag); f.from[image.flag] == name && image.list.String() == image.url {
-			f.info("%s=%s, the default of the container image, is not used: this member speaks TLS only", name, image.url)
-			image.list.given = false
-		}
-	}
 }
 
 func (f *flags) hasCertificateDir() bool {

@@ -32,9 +32,6 @@ func (s *setting) Set(text string) error {
 		return nil
 	}
 	s.taken = true
-	if err != nil && s.flags.tolerated(s.name) {
-		return s.Value.Set(before)
-	}
 	return err
 }
 

@@ -59,10 +59,10 @@ func (f *flags) tlsFlags(s *flag.FlagSet) {
 			"Default: --peer-cert-file.")
 	s.String("peer-client-key-file", "", "PEM `file` with the private key for --peer-client-cert-file.")
 	s.UintVar(&f.validity, "self-signed-cert-validity", 1, "`Years` for which self-signed certificates are valid.")
-	s.Var(new(looseSwitch), skipAddresses,
+	s.Bool(skipAddresses, false,
 		"Do not check that a peer connects from an address that its certificate lists. Pando makes this check "+
 			"only in a cluster that was migrated from etcd 3.")
-	s.Var(new(looseSwitch), "experimental-"+skipAddresses, "The old name of --"+skipAddresses+".")
+	s.Bool("experimental-"+skipAddresses, false, "The old name of --"+skipAddresses+".")
 	f.tlsMinVersion = tls.VersionTLS12
 	s.Var(&f.tlsMinVersion, "tls-min-version",
 		"Lowest TLS `version` on the client and peer ports: 1.0, 1.1, 1.2 or 1.3.")
@@ -113,9 +113,7 @@ func (f *flags) portTLS(prefix, port string, listen []Listen, advertised []strin
 	}
 	if port == "peer" {
 		t.ClientCertFile, t.ClientKeyFile = f.value("peer-client-cert-file"), f.value("peer-client-key-file")
-		skip, _ := f.switched(skipAddresses)
-		skipBefore36, _ := f.switched("experimental-" + skipAddresses)
-		t.AnyAddress = skip || skipBefore36
+		t.AnyAddress = f.value(skipAddresses) == "true" || f.value("experimental-"+skipAddresses) == "true"
 	}
 	t.ClientCertAuth = f.value(prefix+"client-cert-auth") == "true" || t.CAFile != ""
 	t.Waived = f.given(prefix+"client-cert-auth") && !t.ClientCertAuth

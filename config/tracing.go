@@ -23,12 +23,10 @@ const (
 
 // tracingFlags are etcd's flags for traces in both spellings, as given.
 type tracingFlags struct {
-	set      *flag.FlagSet
 	new, old Tracing
 }
 
 func (f *flags) tracingFlags(s *flag.FlagSet) {
-	f.tracing.set = s
 	for prefix, t := range map[string]*Tracing{"": &f.tracing.new, "experimental-": &f.tracing.old} {
 		usage := func(name, text string) (string, string) {
 			if prefix != "" {
@@ -53,8 +51,7 @@ func (f *flags) tracingFlags(s *flag.FlagSet) {
 	}
 }
 
-// tracingConfig reads the flags. The newer spelling of a setting wins. Version 1.0 took any value
-// for them, so a wrong one is only a warning.
+// tracingConfig reads the flags. The newer spelling of a setting wins.
 func (f *flags) tracingConfig() Tracing {
 	spelling := func(name string) Tracing { return newerSpelling(f, name, f.tracing.new, f.tracing.old) }
 	t := Tracing{
