@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // section is a mapping in etcd's configuration file. Its keys are flags without what their names begin with.
@@ -101,9 +103,7 @@ var tokenFile = regexp.MustCompile(`^(\s*join:\s+)(@[^'#]*?)(\s+#.*|\s*)$`)
 // in any encoding.
 // The error begins with the line's number.
 func readable(text []byte) ([]byte, error) {
-	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
-		return text, nil // UTF-16, which the YAML reader knows
-	}
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // it replaces what is invalid
 	lines := bytes.Split(text, []byte("\n"))
 	for i, line := range lines {
 		if assignment.Match(line) {

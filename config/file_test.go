@@ -140,13 +140,13 @@ peer-transport-security:
 // TestFilesFromElsewhere: editors, web pages and other systems leave their marks.
 func TestFilesFromElsewhere(t *testing.T) {
 	const text = "name: one\nheartbeat-interval: 50 # quick\n"
-	utf16 := []byte{0xff, 0xfe}
-	for _, c := range []byte(text) {
-		utf16 = append(utf16, c, 0)
+	utf16 := func(ascii string) string { return "\xff\xfe" + strings.Join(strings.Split(ascii, ""), "\x00") + "\x00" }
+	if c := must(t, nil, "--config-file", writeFile(t, utf16("join: @token\n"))); c.Enrollment.Join != "@token" {
+		t.Errorf("in UTF-16, the token's file is read as %q", c.Enrollment.Join)
 	}
 	for _, text := range []string{
 		"\ufeff" + text, strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, ": ", ":\t"), strings.ReplaceAll(text, ": ", ":\u00a0"),
-		text + "---\n", "---\n" + text + "...\n", "%YAML 1.1\n---\n" + text, strings.ReplaceAll(text, "quick", "fr\xfch"), string(utf16),
+		text + "---\n", "---\n" + text + "...\n", "%YAML 1.1\n---\n" + text, strings.ReplaceAll(text, "quick", "fr\xfch"), utf16(text),
 		"{\n\t\"name\": \"one\",\n\t\"heartbeat-interval\": 50\n}\n", "Name: one\nHeartbeat-Interval: '50'\n", "name: |\n  one\nheartbeat-interval: >-\n  50\n",
 	} {
 		if c := must(t, nil, "--config-file", writeFile(t, text), "--data-dir", "d"); c.Name != "one" || c.Heartbeat != 50*time.Millisecond || warnings(c) != "" {

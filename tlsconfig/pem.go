@@ -5,10 +5,11 @@ import (
 	"crypto/x509"
 	"encoding/asn1"
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/pem"
 	"regexp"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // The labels of blocks that are read.
@@ -64,9 +65,7 @@ var (
 // one behind the other without a line end, with \n as two characters (JSON), in UTF-16 (PowerShell), or in base64 once more
 // (Kubernetes).
 func unwrap(text []byte) []byte {
-	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
-		text = fromUTF16(text)
-	}
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // it replaces what is invalid
 	if !bytes.Contains(text, beginPEM) {
 		inner, err := base64.StdEncoding.DecodeString(string(bytes.Join(bytes.Fields(text), nil)))
 		if err != nil || !bytes.Contains(inner, beginPEM) {
@@ -76,18 +75,6 @@ func unwrap(text []byte) []byte {
 	}
 	text = bytes.ReplaceAll(text, []byte(`\n`), []byte("\n"))
 	return marker.ReplaceAll(text, []byte("\n-----$1 $2-----\n"))
-}
-
-func fromUTF16(text []byte) []byte {
-	var order binary.ByteOrder = binary.LittleEndian
-	if text[0] == 0xfe {
-		order = binary.BigEndian
-	}
-	units := make([]uint16, len(text)/2-1)
-	for i := range units {
-		units[i] = order.Uint16(text[2*i+2:])
-	}
-	return []byte(string(utf16.Decode(units)))
 }
 
 // fromDER makes blocks of what is in DER: certificates, revocation lists, or one key.

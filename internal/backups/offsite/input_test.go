@@ -41,8 +41,8 @@ func TestKeyFiles(t *testing.T) {
 	words := strings.Fields(string(must.Read(t, file)))
 	public, secret := words[3], words[4]
 	for text, message := range map[string]string{
-		"\ufeff " + secret + " \r\n":                                 "",
-		"\xff\xfe" + strings.Join(strings.Split(secret, ""), "\x00"): "",
+		"\ufeff " + secret + " \r\n":                                          "",
+		"\xff\xfe" + strings.Join(strings.Split(secret, ""), "\x00") + "\x00": "",
 		"# " + public:          "no secret key",
 		public:                 "public key",
 		secret[:len(secret)-1]: "line 1",

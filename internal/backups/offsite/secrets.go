@@ -13,6 +13,8 @@ import (
 
 	"filippo.io/age"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // readLines returns the trimmed lines of a small file, whichever editor has saved it.
@@ -23,9 +25,9 @@ func readLines(name string) ([]string, error) {
 	}
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(file, 1<<20))
-	plain := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "", "\xff\xfe", "", "\xfe\xff", "")
-	ascii := strings.ReplaceAll(string(text), "\x00", "") // UTF-16 has zeros between the letters
-	lines := strings.Split(plain.Replace(ascii), "\n")
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // it replaces what is invalid
+	plain := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
+	lines := strings.Split(plain.Replace(string(text)), "\n")
 	for i, line := range lines {
 		lines[i] = strings.TrimSpace(line)
 	}

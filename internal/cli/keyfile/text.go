@@ -2,14 +2,14 @@ package keyfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
-	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const noBreakSpace = "\u00a0"
@@ -17,11 +17,10 @@ const noBreakSpace = "\u00a0"
 // PlainText returns a file in UTF-8, without a byte order mark or a fence of Markdown around it. All
 // lines keep their numbers.
 func PlainText(text []byte) ([]byte, error) {
-	switch {
-	case bytes.HasPrefix(text, []byte("\xff\xfe")): // what PowerShell's > writes
-		text = fromUTF16(text, binary.LittleEndian)
-	case bytes.HasPrefix(text, []byte("\xfe\xff")):
-		text = fromUTF16(text, binary.BigEndian)
+	wasUTF8 := utf8.Valid(text)
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // it replaces what is invalid
+	if !wasUTF8 {                                                          // half a character of UTF-16 has become U+FFFD, and has to be refused below
+		text = bytes.ReplaceAll(text, []byte("\ufffd"), []byte{0xff})
 	}
 	text = bytes.TrimLeft(text, "\ufeff")
 	if bytes.IndexByte(text, '\n') < 0 {
@@ -36,27 +35,6 @@ func PlainText(text []byte) ([]byte, error) {
 		}
 	}
 	return withoutFence(text), nil
-}
-
-// fromUTF16 converts text. Half a character becomes a byte that is not UTF-8, which the caller refuses.
-func fromUTF16(text []byte, order binary.ByteOrder) (converted []byte) {
-	for ; len(text) >= 2; text = text[2:] {
-		r := rune(order.Uint16(text))
-		if utf16.IsSurrogate(r) {
-			if len(text) < 4 {
-				break
-			}
-			if r = utf16.DecodeRune(r, rune(order.Uint16(text[2:]))); r == unicode.ReplacementChar {
-				break
-			}
-			text = text[2:]
-		}
-		converted = utf8.AppendRune(converted, r)
-	}
-	if len(text) > 0 {
-		converted = append(converted, 0xff)
-	}
-	return converted
 }
 
 var openingFence = lazy("\\A\\s*(```+\\w*)[ \t]*\r?\n")

@@ -1,7 +1,6 @@
 package enroll
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/base32"
 	"encoding/binary"
@@ -13,6 +12,9 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"pando/config"
 	"pando/internal/certs/ca"
@@ -88,7 +90,8 @@ func ReadToken(value string) (*Token, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the token: %w", err)
 	}
-	t, err := parseToken(string(bytes.ReplaceAll(text, []byte{0}, nil))) // UTF-16 has zeros between the letters
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // it replaces what is invalid
+	t, err := parseToken(string(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
