@@ -4,13 +4,19 @@
 package main
 
 import (
+	_ "embed"
 	"os"
 
 	"pando/command"
+	"pando/docs"
 	"pando/process"
 )
 
+//go:embed CHANGELOG.md
+var changelog string
+
 func main() {
+	docs.Changelog = changelog
 	process.UseZone()
 	os.Exit(command.Main(os.Args))
 }

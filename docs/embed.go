@@ -7,3 +7,7 @@ import "embed"
 //
 //go:embed *.md *.yml *.yaml *.json *.service benchmarks dev images reference
 var Files embed.FS
+
+// Changelog is the text of CHANGELOG.md. That file lies outside this folder, so package main embeds it,
+// and sets this variable before anything runs. It is empty in other programs.
+var Changelog string

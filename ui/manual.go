@@ -83,7 +83,7 @@ func manual(w http.ResponseWriter, name, query string) {
 		w.WriteHeader(http.StatusFound)
 		return
 	}
-	text, err := docs.Files.ReadFile(name)
+	text, err := readManual(name)
 	if err != nil {
 		http.Error(w, "The manual in this server has no "+name+".", http.StatusNotFound)
 		return
@@ -110,6 +110,17 @@ func manual(w http.ResponseWriter, name, query string) {
 	}
 	w.Header()["Content-Type"] = []string{typeOf(".html")}
 	_ = manualTemplate.Execute(w, page) // the client may have left
+}
+
+// readManual returns a file of the manual. In the repository, the changelog lies one folder above the
+// manual. The server shows it beside the table of contents, so the links between the two change.
+func readManual(name string) ([]byte, error) {
+	const changelog = "CHANGELOG.md"
+	if name == changelog && docs.Changelog != "" {
+		return []byte(strings.ReplaceAll(docs.Changelog, "](docs/", "](")), nil
+	}
+	text, err := docs.Files.ReadFile(name)
+	return bytes.ReplaceAll(text, []byte("../"+changelog), []byte(changelog)), err
 }
 
 // titleOf is the first heading of a page.
