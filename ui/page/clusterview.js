@@ -20,7 +20,7 @@ export function ClusterView({ cluster, api, shares }) {
         <p class="dim">${now && (lost ? 'As they were last seen.' : now.members.length > 1 && now.quorum)}</p></div>
       ${now ? html`<${Members} now=${now} lost=${lost} />` : html`<p>Asking the members…</p>`}
       ${!lost && now?.notes?.map(({ text, help, page }) => html`
-        <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`}>What to do</a></p>`)}
+        <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`} target="_blank">What to do</a></p>`)}
       ${now && showsRecent && html`
         <${Later} load=${loadRecent} api=${api} passwords=${now.passwords} />`}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} />
@@ -32,7 +32,7 @@ export function ClusterView({ cluster, api, shares }) {
 /** @param {{all: Problem[]}} props */
 const Problems = ({ all }) => html`
   <ul class="problems" role="alert" hidden=${!all.length}>${all.map(({ text, help, page, from = '' }) => html`
-    <li key=${text}><strong>${text}.</strong> ${help} <a href=${`${from}manual/${page}`}>What to do</a></li>`)}</ul>`;
+    <li key=${text}><strong>${text}.</strong> ${help} <a href=${`${from}manual/${page}`} target="_blank">What to do</a></li>`)}</ul>`;
 
 /** @param {Overview} now */
 const hasSites = (now) => now.members.some((m) => m.site);
@@ -75,7 +75,7 @@ function Backups({ now }) {
     return [html`<span class=${m.backupLate ? 'bad' : ''}>${text}</span>`];
   });
   if (!each.length && now.offsite) return null;
-  if (!each.length) return html`<p>Backups: <a href="manual/backup.md#scheduled-backups">none are scheduled</a></p>`;
+  if (!each.length) return html`<p>Backups: <a href="manual/backup.md#scheduled-backups" target="_blank">none are scheduled</a></p>`;
   return html`<p>Last backup: ${each.flatMap((one, i) => (i ? [', ', one] : [one]))}</p>`;
 }
 

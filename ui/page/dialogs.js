@@ -77,7 +77,7 @@ export function SignIn({ api, why, now, done, close }) {
     return html`
       <${Dialog} key="off" title="Authentication is off" cancel="Close" close=${close}>
         <p>Every client that can connect may read and change all keys, so there is no need to sign in.</p>
-        <p><a href="manual/security.md">How to turn it on</a></p>
+        <p><a href="manual/security.md" target="_blank">How to turn it on</a></p>
       <//>`;
   }
   /** @param {Fields} fields */

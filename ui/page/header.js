@@ -22,7 +22,7 @@ export function Header({ api, at, cluster, live, canWrite, signIn }) {
         <a href=${api.names.home} aria-current=${!at.cluster && !at.access}>Keys</a>
         <a href="#cluster" aria-current=${!!at.cluster}>Cluster</a>
         <a href=${api.names.access} aria-current=${!!at.access}>Access</a>
-        <a href="manual/">Manual</a>
+        <a href="manual/" target="_blank">Manual</a>
       </nav>
       <${Find} api=${api} search=${at.search} />
       <${Health} cluster=${cluster} />

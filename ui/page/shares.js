@@ -26,5 +26,5 @@ export function Shared({ api: { names }, name, shares }) {
   const dir = shares.find((share) => share === name || names.isBelow(name, share));
   return dir && html`
     <p><span class="tag">shared</span> <bdi>${names.title(dir)}</bdi> belongs to both APIs: v2 and v3 clients${' '}
-      see the same keys.${' '}<a href="manual/reference/sharing.md">More</a></p>`;
+      see the same keys.${' '}<a href="manual/reference/sharing.md" target="_blank">More</a></p>`;
 }

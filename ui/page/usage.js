@@ -81,7 +81,7 @@ function V2({ metric }) {
     </dl>
     ${events > 900 && reach < shortHistory && html`
       <p>A watcher that is away for longer has to read everything again.<br />
-        <a href="manual/reference/limits.md">--event-history</a> keeps more.</p>`}`;
+        <a href="manual/reference/limits.md" target="_blank">--event-history</a> keeps more.</p>`}`;
 }
 
 /** @param {{metric: Metric}} props */

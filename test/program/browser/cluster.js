@@ -1,6 +1,6 @@
 // The page of a follower tells which of the others is slow, and what to do.
 const assert = require('node:assert/strict');
-const { ask3, get, journey, pictures, scene } = require('./page.js');
+const { ask3, get, journey, openManual, pictures, scene } = require('./page.js');
 const { plant } = require('./sample.js');
 
 journey({ colorScheme: 'dark', viewport: { width: 1100, height: 1100 } }, async (page, url, slow) => {
@@ -48,7 +48,7 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 1100 } }, async 
   await page.unroute('**/cluster.json');
 
   // On a busy machine others may be slow as well.
-  await page.getByRole('listitem').filter({ hasText: `${slow} is slow.` }).getByRole('link', { name: 'What to do' }).click();
-  await page.getByRole('heading', { name: 'The disk is slow' }).waitFor();
-  await scene(page, 'manual');
+  const manual = await openManual(page.getByRole('listitem').filter({ hasText: `${slow} is slow.` }).getByRole('link', { name: 'What to do' }));
+  await manual.getByRole('heading', { name: 'The disk is slow' }).waitFor();
+  await scene(manual, 'manual');
 });

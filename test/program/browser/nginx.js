@@ -1,7 +1,7 @@
 // The page is live and writes in both APIs behind a proxy that adds a prefix, replaces Host and
 // buffers answers. The argument is the server itself.
 const assert = require('node:assert/strict');
-const { get, get3, journey, put, put3 } = require('./page.js');
+const { get, get3, journey, openManual, put, put3 } = require('./page.js');
 const { userOf } = require('./past.js');
 
 journey({}, async (page, url, server) => {
@@ -15,7 +15,10 @@ journey({}, async (page, url, server) => {
     await page.getByRole('button', { name: 'Show values' }).click();
     await listed('app/a old').waitFor();
   }
-  for (const [name, text] of [['Manual', 'the web page'], ['Cluster', 'Requests a second'], ['Keys', 'All keys']]) {
+  const manual = await openManual(page.getByRole('link', { name: 'Manual' }));
+  await manual.getByText('the web page').first().waitFor();
+  await manual.close();
+  for (const [name, text] of [['Cluster', 'Requests a second'], ['Keys', 'All keys']]) {
     await page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
     await sees(text);
   }

@@ -113,6 +113,14 @@ async function journey(options, walk) {
 /** @param {Page} page @param {string} url */
 const leave = (page, url) => page.goto(url + '/ui/manual/');
 
+// openManual clicks a link to the manual, and returns the tab that it opens.
+/** @param {import('playwright-core').Locator} link */
+async function openManual(link) {
+  const [tab] = await Promise.all([link.page().context().waitForEvent('page', { timeout: patience }), link.click()]);
+  tab.setDefaultTimeout(patience);
+  return tab;
+}
+
 const pictures = process.env.PANDO_TEST_PICTURES; // the directory for them, if somebody wants any (make pictures)
 
 // picture keeps what the page looks like now.
@@ -247,6 +255,6 @@ async function until(element, action) {
 }
 
 module.exports = {
-  launch, openWindow, journey, leave, scene, pictures, downloaded, hold, holdResponse, intercept, mistype, fact, until,
+  launch, openWindow, journey, leave, openManual, scene, pictures, downloaded, hold, holdResponse, intercept, mistype, fact, until,
   put, get, ask3, put3, get3, watchers,
 };

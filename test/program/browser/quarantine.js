@@ -1,6 +1,6 @@
 // The page of a quarantined member shows no keys, and says why. So do those of the others.
 const assert = require('node:assert/strict');
-const { journey, leave } = require('./page.js');
+const { journey, openManual, leave } = require('./page.js');
 
 journey({}, async (page, url, name, side) => {
   for (const place of ['#/k', '#v3=k']) {
@@ -15,6 +15,6 @@ journey({}, async (page, url, name, side) => {
   await page.getByRole('link', { name: `${name} is quarantined` }).click();
   await page.getByRole('row', { name: new RegExp(`^${name} .* quarantined`) }).waitFor();
   await page.getByText(`Alarms: CORRUPT on ${name}`).waitFor();
-  await page.getByRole('listitem').filter({ hasText: 'is quarantined.' }).getByRole('link', { name: 'What to do' }).click();
-  await page.getByRole('heading', { name: 'Members differ' }).waitFor();
+  const manual = await openManual(page.getByRole('listitem').filter({ hasText: 'is quarantined.' }).getByRole('link', { name: 'What to do' }));
+  await manual.getByRole('heading', { name: 'Members differ' }).waitFor();
 });

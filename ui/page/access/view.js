@@ -40,10 +40,10 @@ export function AccessView({ api, both }) {
       ${answer?.all === false && html`<p class="dim">Only root sees the other roles and users.</p>`}
       ${isV2 && html`<p class="dim">
         ${answer?.all && 'The v2 API does not list roles and users whose names begin with _. '}
-        <a href="manual/reference/security.md#what-a-right-to-a-directory-implies">A right to a directory</a>
+        <a href="manual/reference/security.md#what-a-right-to-a-directory-implies" target="_blank">A right to a directory</a>
         ${' '}also reaches the keys in it.</p>`}
       <p class="dim">To change roles and users, use${' '}
-        <a href=${`manual/security.md#passwords-for-the-${api.version}-api`}>the commands</a>.</p>
+        <a href=${`manual/security.md#passwords-for-the-${api.version}-api`} target="_blank">the commands</a>.</p>
     </section>`;
 }
 

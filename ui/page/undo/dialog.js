@@ -103,7 +103,7 @@ function Refusal({ error, command, wider }) {
     <p role="alert">${error.message} Run this instead:</p>
     <pre class="command" tabindex="0" role="group" aria-label="Command">${command}</pre>
     <p>${wider && 'It may cover more keys than you chose here. '}It shows what would change, and asks.${' '}
-      <a href="manual/backup.md#undo-a-deletion">More</a></p>`;
+      <a href="manual/backup.md#undo-a-deletion" target="_blank">More</a></p>`;
 }
 
 const proposed = 10 * 60 * 1000; // ms ago
