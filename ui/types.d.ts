@@ -58,7 +58,7 @@ type Tree = import('./page/tree.js').Tree;
 type Editing = ReturnType<typeof import('./page/editing.js').editingOf>;
 
 /** How an API spells the names of its keys. */
-type Names = Omit<typeof import('./page/names.js'), 'home' | 'access' | 'top' | 'unescape'>
+type Names = Omit<typeof import('./page/names.js'), 'home' | 'access' | 'top' | 'unescape' | 'hasDots'>
   & { home: string; access: string; top: string };
 
 type Rename = (name: string) => string;
@@ -112,6 +112,7 @@ interface Session {
   roots: Root[];
   note: string; // says what the tree lacks
   restricted: boolean; // this API has passwords, and the user is not its root
+  readOnly: boolean; // no role lets the user write a key
   manages: boolean; // the user may be allowed the history, the warnings and the list of shares
   barred: boolean; // the user may read all but the shared directories, whose names are secret
   typed: boolean; // the member does not tell rights, so the user types the roots
@@ -124,7 +125,6 @@ interface Access {
   roles(): Promise<(() => Promise<Role>)[]>;
   users(signal: AbortSignal): Promise<User[]>;
   rootFor(grant: Grant): Root | null;
-  mayWrite?(key: string): Promise<boolean>; // v2 only
 }
 
 /** What the views ask of an API. Both APIs are checked against it in app.js. */
@@ -143,7 +143,7 @@ interface Api {
   find(dir: string, text: string, options: { most: number; values?: boolean; hidden?: boolean }): AsyncGenerator<Brief[]>;
   contents(dir: string, options: { from: string; limit: number; hidden?: boolean; known: Brief[] }): Promise<Contents>;
   count(dir: string): Promise<Counted>;
-  watch(options: { tree: Tree; resumed: boolean; signal: AbortSignal; begun(): void }): AsyncGenerator<Told>;
+  watch(options: { tree: Tree; hiddenKey?: string; signal: AbortSignal; begun(cluster: string, index: number): void }): AsyncGenerator<Told>;
   write(key: string, value: string | Uint8Array, conditions: Conditions, ttl: TTL, signal: Wanted): Promise<KeyNode>;
   setTTL(node: Decoded, ttl: string, signal: Wanted): Promise<KeyNode>;
   rename(node: Decoded, to: string, signal: Wanted): Promise<void>;
@@ -156,6 +156,7 @@ interface Api {
   loadUndo(): Promise<Undo>;
   makeDir?(key: string, ttl: TTL, signal: Wanted): Promise<KeyNode>; // v2 only
   remembered?(key: string, dir: boolean, signal: AbortSignal, reach?: number): Promise<Change[]>; // v2 only
+  expiryOf?(key: string, dir: boolean): Promise<{ expiration?: string; above?: boolean }>; // v2 only
   Lease?: Function; // v3 only
 }
 
@@ -163,14 +164,14 @@ interface Api {
 interface Content { dir?: boolean; bytes?: Uint8Array; ttl?: number; lease?: string }
 type Named = Content & { name: string };
 type Item = Content & { key: string };
-type Write = Item & { prevIndex: number };
+type Write = Item & { prevIndex: number; effect?: string }; // effect: on the life of the key, in words
 type Items = { items: Item[]; note: string };
 type Plan = { changes: Write[]; note: string };
 
 /** How an API reads and writes whole directories; page/bulk.js describes the functions. */
 interface Bulk {
   exportOf(dir: string): Promise<{ blob: Blob; note: string }>;
-  directory(text: string): string;
+  directory(key: string): string;
   fromDirectory(from: string, to: string): Promise<Items>;
   fromFile(json: any, to: string): Items;
   existing(dir: string, items: Item[]): Promise<(KeyNode & Content)[]>;
@@ -330,6 +331,7 @@ interface KeysProps {
   v3: string;
   begun(empty: boolean): void;
   signedIn(next: Session): void;
+  signOut(): void;
 }
 
 /** What keys.js gives the views of a key or directory. */
@@ -344,6 +346,9 @@ interface DetailProps {
   goUp(): void;
   gone(removal: Removal): void;
 }
+
+/** What useOutcome in dialogs.js returns. */
+type Kept<T> = [T | null, (outcome: T | null) => void];
 
 type Targeted<T, E = Event> = E & { target: T };
 type Fields = Record<string, string>;

@@ -7,8 +7,10 @@
 // A new view needs no guards of its own against late responses, if it follows three rules. It keeps its
 // state in components, because a sign-in begins a new visit (beginVisit in api.js), which aborts all
 // reads and mounts all views afresh. It reads with useCurrent in live.js, which reads again after a
-// failure or an event. It writes in the submit of a Dialog and passes that signal to each write, so
-// that a closed dialog sends nothing more; whatever follows a success belongs in the Dialog's done.
+// failure, an event or a gap in the watch. It writes in the submit of a Dialog and passes that signal
+// to each write, so that a closed dialog sends nothing more; whatever follows a success belongs in the
+// Dialog's done. Work of many writes tells its outcome through useOutcome, and each URL of a key comes
+// from urlOf.
 //
 // The modules import each other without circles. TypeScript checks their JSDoc comments against
 // types.d.ts (make lint-js).

@@ -1,5 +1,6 @@
 // What the page asks of the v2 API: the same routes that every other client uses. v3/api.js has functions of the same names.
-import { base, inside, top } from './names.js';
+import { asCharacters, forURL, toBytes, toText } from './escapes.js';
+import { base, hasDots, inside, title, top } from './names.js';
 
 export const version = 'v2';
 export const word = 'index'; // what a change is counted by
@@ -21,7 +22,7 @@ export const everything = { key: '', prefix: true };
 export const openSession = (top) => ({
   known: !guards.length, login: { name: '', basic: '', token: '' }, user: '',
   grants: [everything], roots: [{ key: top, kind: 'dir' }],
-  note: '', manages: true, restricted: false, barred: false, typed: false,
+  note: '', manages: true, restricted: false, readOnly: false, barred: false, typed: false,
 });
 
 export const session = openSession(top);
@@ -56,6 +57,24 @@ export const rootOf = ({ names: { isBelow }, roots }, key) => (
 // readsBelow reports whether a recursive read of a directory is likely to be allowed.
 /** @param {string} dir */
 const readsBelow = (dir) => !session.barred && permits(session.grants.filter((g) => g.prefix), inside(dir));
+
+// asDir is the path by which a request names a directory. Roles match the path as it is sent, so the
+// pattern /app/* covers /app/ but not /app, and the pattern /app covers only /app.
+/** @param {string} dir */
+export function asDir(dir, { grants } = session) {
+  const onlyByName = permits(grants, dir) && !permits(grants, inside(dir));
+  return onlyByName ? dir : inside(dir);
+}
+
+// unwritable returns the first of some keys that the user may not write. It reads the roles again,
+// because they may have changed since the sign-in.
+/** @param {Api} api @param {string[]} keys */
+export async function unwritable(api, keys) {
+  if (!api.session.restricted) return undefined;
+  const { enabled, roles } = await (await api.loadAccess()).caller(api.session.login);
+  const grants = roles.flatMap((role) => role.write);
+  return keys.find((key) => enabled && !permits(grants, key));
+}
 
 // holder returns the name in the browser's certificate, or ''.
 export const holder = async () => (
@@ -134,13 +153,24 @@ export function basic(name, password) {
   return name && 'Basic ' + btoa(String.fromCharCode(...bytes));
 }
 
+// checkPath refuses a path that would name another key, or another route.
+/** @param {string} path */
+export function checkPath(path) {
+  if (hasDots(path)) throw new ApiError(400, { message: `${title(path)}: a name cannot be . or ..` });
+}
+
+// urlOf is the only function that puts a key into the path of a URL. The key has one character for each byte.
 /** @param {string} key @param {Query} query */
-export function keyURL(key, query = {}) {
-  const path = key.split('/').map(encodeURIComponent).join('/');
+export function urlOf(key, query = {}, route = '/v2/keys') {
+  checkPath(toText(key) ?? key);
   const given = Object.entries(query).filter(([, value]) => value !== undefined);
   const text = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
-  return '/v2/keys' + path + (text ? '?' + text : '');
+  return route + forURL(key) + (text ? '?' + text : '');
 }
+
+// keyURL is urlOf for a key that is text.
+/** @param {string} key @param {Query} [query] */
+export const keyURL = (key, query) => urlOf(toBytes(key), query);
 
 let ahead = 0; // ms that the server's clock is ahead of the browser's
 
@@ -206,9 +236,7 @@ export const excerptLength = 160; // of a value in a list
 
 /** @param {string} dir @param {Query} query */
 async function readDir(dir, query) {
-  const onlyByName = permits(session.grants, dir) && !permits(session.grants, inside(dir));
-  const path = onlyByName ? dir : inside(dir);
-  return (await (await request(keyURL(path, query))).json()).node;
+  return (await (await request(keyURL(asDir(dir), query))).json()).node;
 }
 
 // find yields the keys below a directory whose names, paths or values contain a text, up to a number.
@@ -271,6 +299,14 @@ export async function look(key) {
   return { size: Number(head.headers.get('Content-Length')) };
 }
 
+// expiryOf tells when a directory expires, and whether a directory above a name has a TTL.
+/** @type {Required<Api>['expiryOf']} */
+export async function expiryOf(key, dir) {
+  const url = urlOf(toBytes(dir ? asDir(key) : key), { values: false, limit: 1 }, '/v2/past/keys');
+  const { node, past } = await (await request(url)).json();
+  return { expiration: node.dir ? node.expiration : undefined, above: !!past.expiresAbove };
+}
+
 // control characters show that bytes are no text, even where they are UTF-8.
 // eslint-disable-next-line no-control-regex
 export const control = /[\0-\x08\x0b\x0c\x0e-\x1a\x1c-\x1f]/;
@@ -298,9 +334,7 @@ export const shares = async (ask = request) => (await (await ask('/v2/shares')).
 /** @type {(key: string, conditions: Query, fields: object, signal: Wanted) => Promise<KeyNode>} */
 async function put(key, conditions, fields, signal) {
   /** @param {string | Uint8Array} v */
-  const encode = (v) => (v instanceof Uint8Array
-    ? Array.from(v, (b) => '%' + b.toString(16).padStart(2, '0')).join('')
-    : encodeURIComponent(v));
+  const encode = (v) => (v instanceof Uint8Array ? forURL(asCharacters(v)) : encodeURIComponent(v));
   const body = Object.entries(fields).map(([name, v]) => name + '=' + encode(v)).join('&');
   const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
   return (await written(keyURL(key, conditions), { method: 'PUT', body, headers }, signal)).node;
@@ -319,6 +353,7 @@ export const setTTL = (node, ttl, signal) => write(node.key, node.bytes, { prevI
 // rename moves a value and its TTL in one transaction, if the key is unchanged and the name is free.
 /** @type {Api['rename']} */
 export async function rename({ key, value, value64, ttl = 0, expiration, modifiedIndex }, to, signal) {
+  checkPath(to);
   const ops = [
     { method: 'DELETE', key, prevIndex: modifiedIndex },
     {
@@ -332,14 +367,14 @@ export async function rename({ key, value, value64, ttl = 0, expiration, modifie
 
 /** @type {Required<Api>['makeDir']} */
 export function makeDir(key, ttl, signal) {
-  return put(key, { dir: true, prevExist: false }, ttl ? { ttl } : {}, signal);
+  return put(asDir(key), { dir: true, prevExist: false }, ttl ? { ttl } : {}, signal);
 }
 
 // remove returns the index of the removal.
 /** @type {Api['remove']} */
 export async function remove(node, signal) {
-  const query = node.dir ? { recursive: true } : { prevIndex: node.modifiedIndex };
-  return (await written(keyURL(node.key, query), { method: 'DELETE' }, signal)).node.modifiedIndex;
+  const url = node.dir ? keyURL(inside(node.key), { recursive: true }) : keyURL(node.key, { prevIndex: node.modifiedIndex });
+  return (await written(url, { method: 'DELETE' }, signal)).node.modifiedIndex;
 }
 
 // removeAll removes a directory, or returns null if it has grown since it was counted. v2 has no
@@ -350,18 +385,25 @@ export async function removeAll(dir, counted, signal) {
   return keys > counted.keys ? null : { keys, index: await remove({ key: dir, dir: true }, signal) };
 }
 
-// watch yields each change since a tree was read, and calls begun() when the server has taken the request. roots narrows it down
-// for people who may not read everything.
+// watch yields each change since a tree was read, and calls begun when the server has taken the request.
+// The tree's roots narrow the watch down for a user who may not read everything. Only root may watch all
+// hidden keys, so for other users the watch names the hidden key that is shown.
 /** @type {Api['watch']} */
-export async function* watch({ tree: { index, roots, whole }, signal, begun }) {
+export async function* watch({ tree, hiddenKey, signal, begun }) {
   const query = { wait: true, recursive: true, stream: true, heartbeat: 20, encoding: 'base64' };
-  const waitIndex = index ? index + 1 : undefined;
-  const paths = whole ? [] : roots.map(({ key, kind }) => (kind === 'key' ? key : inside(key)));
+  const waitIndex = tree.index ? tree.index + 1 : undefined;
+  const paths = tree.roots.map(({ key, kind }) => (kind === 'key' ? key : inside(key)));
+  if (hiddenKey && permits(session.grants.filter((grant) => grant.prefix), hiddenKey)) paths.push(inside(hiddenKey));
   const only = paths.map((path) => '&only=' + encodeURIComponent(path)).join('');
-  const response = await request(keyURL('/', { ...query, waitIndex }) + only, { signal });
-  begun();
+  const { answer: response } = await withHidden((hidden) => (
+    request(keyURL('/', { ...query, waitIndex, hidden }) + only, { signal })));
+  begun(response.headers.get('X-Etcd-Cluster-Id') ?? '', Number(response.headers.get('X-Etcd-Index')));
   yield* lines(response);
 }
+
+// isGap reports whether an event stands for a time in which the page did not watch (see listen in live.js).
+/** @param {Change} event */
+export const isGap = (event) => !event.node.key;
 
 /** @param {{action: string}} event */
 export const removed = (event) => ['delete', 'expire', 'compareAndDelete'].includes(event.action);

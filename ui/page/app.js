@@ -50,6 +50,17 @@ function App() {
   useEffect(() => {
     if (wantsV3.current && !v3) loadV3().then((api) => setV3({ ...api }), (error) => setWrong(error.message));
   }, [wantsV3.current]);
+  // signOut forgets the passwords of both APIs.
+  function signOut() {
+    for (const each of v3 ? [v2, v3] : [v2]) requests.beginVisit(each, { ...requests.openSession(each.names.top), known: false });
+    setVisits((n) => n + 1);
+  }
+  useLayoutEffect(() => { // the browser may keep the page in memory for its Back button
+    /** @param {PageTransitionEvent} event */
+    const hidden = (event) => event.persisted && signOut();
+    addEventListener('pagehide', hidden);
+    return () => removeEventListener('pagehide', hidden);
+  }, [v3]);
   const api = wantsV3.current ? v3 : v2;
   if (!api) return html`<p class="note" role="status">${wrong || 'Loading…'}</p>`;
   const at = hash === '#cluster' ? { cluster: true } : api.names.place(hash);
@@ -62,7 +73,7 @@ function App() {
     setVisits(visits + 1);
   };
   return html`<${Keys} key=${api.word + visits} api=${api} at=${at} cluster=${cluster} looked=${setCluster}
-    canWrite=${canWrite} other=${other} v3=${shownV3} begun=${begun} signedIn=${signedIn} />`;
+    canWrite=${canWrite} other=${other} v3=${shownV3} begun=${begun} signedIn=${signedIn} signOut=${signOut} />`;
 }
 
 render(html`<${App} />`, document.body);

@@ -1,9 +1,9 @@
 // Reads and writes whole directories of the v2 API, for export, copy and import. v3/bulk.js has
 // functions of the same names. A note is a sentence for the user, or empty.
 import { flatten, isV3Export } from './answers.js';
-import { codes, decode, keyURL, makeDir, request, withHidden, write } from './api.js';
+import { checkPath, codes, decode, keyURL, makeDir, request, withHidden, write } from './api.js';
 import { itemsBelow, itemsIn } from './items.js';
-import { crumbs, fromText, inside, parent } from './names.js';
+import { fromText, inside } from './names.js';
 import { hiddenNote } from './text.js';
 
 // readAll asks for a directory and everything below it, with hidden keys if the user may list them.
@@ -21,15 +21,15 @@ export async function exportOf(dir) {
   return { blob: await response.blob(), note };
 }
 
-// directory is the directory that the user has entered.
-export const directory = fromText;
+// directory is the directory that the user means by a key.
+/** @type {Rename} */
+export const directory = (key) => key;
 
 // placed gives each item its key in a directory.
 /** @type {(items: Named[], dir: string) => Item[]} */
 const placed = (items, dir) => items.map((item) => {
   const key = fromText(`${dir}/${item.name}`);
-  // The browser would resolve the dots, and write another key than the preview shows.
-  if (/\/\.\.?(\/|$)/.test(key)) throw new Error(`${key}: a name cannot be . or ..`);
+  checkPath(key);
   return { ...item, key };
 });
 
@@ -44,11 +44,7 @@ export async function fromDirectory(from, to) {
 /** @type {Bulk['fromFile']} */
 export function fromFile(json, to) {
   if (isV3Export(json)) throw new Error('This file has v3 keys. Import it under “v3 keys”.');
-  const items = placed(itemsIn(json), to);
-  const dirs = new Set(items.flatMap(({ key }) => crumbs(parent(key)).map((crumb) => crumb.key)));
-  const both = items.find(({ key, dir }) => !dir && dirs.has(key));
-  if (both) throw new Error(`${both.key} cannot be both a directory and a key with a value.`);
-  return { items, note: '' };
+  return { items: placed(itemsIn(json), to), note: '' };
 }
 
 // existing returns the nodes that a write to a directory may replace.
@@ -59,6 +55,7 @@ export async function existing(dir) {
     return flatten((await response.json()).node).map(decode);
   } catch (error) {
     if (error.code === codes.notFound) return [];
+    if (error.code === codes.notADirectory) return [{ key: error.cause, modifiedIndex: 0 }];
     throw error;
   }
 }

@@ -5,10 +5,11 @@ import { editingOf } from './editing.js';
 import { Events } from './events.js';
 import { KeyView, isLarge } from './keyview.js';
 import { Folded } from './later.js';
-import { Listing, Roots } from './listing.js';
+import { Countdown, Listing, Roots } from './listing.js';
 import { useCurrent } from './live.js';
 import { Matches } from './search.js';
 import { Shared } from './shares.js';
+import { renewalPause } from './text.js';
 
 /** @typedef {{name?: string, dir?: boolean, size?: number, at?: string, missing?: boolean}} Found */
 
@@ -49,6 +50,19 @@ function natureOf({ api, tree, name, denied }) {
   return { read: async (_, last) => ({ ...await look(last), name }), concerns, denied };
 }
 
+// Expiry says so if a directory has a TTL, or if a name lies in such a directory.
+/** @param {{api: Required<Api>, tree: Tree, name: string, dir: boolean}} props */
+function Expiry({ api, tree, name, dir }) {
+  const { answer } = useCurrent({
+    read: () => api.expiryOf(name, dir).catch((error) => (isAbsent(error) ? null : Promise.reject(error))),
+    concerns: (event) => (!!event.node.dir || removed(event)) && api.names.endsWith(name, event.node.key),
+    pause: (found) => renewalPause({ key: name, ...found }),
+  }, [tree, tree.begun]);
+  return html`
+    ${answer?.expiration && html`<p>This directory expires in <strong><${Countdown} node=${answer} /></strong>, with all its keys.</p>`}
+    ${answer?.above && html`<p>This ${dir ? 'directory' : 'key'} expires with a directory above it, which has a TTL.</p>`}`;
+}
+
 // Detail shows a key or a directory. reveal opens the way to it in the tree.
 /** @param {DetailProps & {shares: string[], reveal(): Promise<void>}} props */
 export function Detail({ shares, reveal, ...rest }) {
@@ -58,11 +72,13 @@ export function Detail({ shares, reveal, ...rest }) {
   const { answer, error } = useCurrent(natureOf(rest), [name, tree, tree.begun]);
   useCurrent({ read: reveal, denied }, [name, tree]);
   const now = answer?.name === name ? answer : {};
+  const mayExpire = api.expiryOf && now.name && !now.missing && !roots && name !== api.names.top;
   useLayoutEffect(() => { if (now.at) location.replace(api.names.link(now.at)); }, [now.at]);
   return html`
     <section class="detail" aria-label="Key">
       <h1>${name === api.names.top ? (roots ? 'Your keys' : 'All keys') : html`<${Crumbs} names=${api.names} name=${name} />`}</h1>
       <${Shared} api=${api} name=${name} shares=${shares} />
+      ${mayExpire && html`<${Expiry} key=${'expiry ' + kindOf(now) + name} api=${api} tree=${tree} name=${name} dir=${!!now.dir} />`}
       ${roots && html`<${Roots} api=${api} name=${name} nodes=${roots} />`}
       ${now.dir && !roots && html`<${DirView} key=${name} ...${rest} />`}
       ${now.dir && !roots && html`<${Listing} key=${'in ' + name} api=${api} name=${name} tree=${tree} />`}

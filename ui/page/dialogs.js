@@ -1,5 +1,7 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
 import { visit } from './api.js';
+import { visible } from './escapes.js';
+import { nameField } from './namefield.js';
 import { explained, isAbort } from './outcome.js';
 
 // placeCursor lets typing continue a proposed name, and replace a proposed number.
@@ -8,6 +10,45 @@ function placeCursor(field) {
   if (!(field instanceof HTMLInputElement)) return;
   if (field.type === 'number') field.select();
   if (field.type === 'text') field.setSelectionRange(field.value.length, field.value.length);
+}
+
+// A button may appear where the user has just clicked, or take the focus while Enter is down. So the second
+// click of a double click and a repeated Enter press no button, except those that turn pages.
+/** @param {Event} event */
+function ignore(event) {
+  event.preventDefault();
+  event.stopPropagation();
+}
+/** @param {Event} event @param {string} selector */
+const isOn = ({ target }, selector) => target instanceof Element && target.closest(selector);
+addEventListener('click', (event) => event.detail > 1 && isOn(event, 'button:not(.pages *)') && ignore(event), true);
+addEventListener('keydown', (event) => {
+  if (event.repeat && event.key === 'Enter' && isOn(event, 'button:not(.pages *), dialog input')) ignore(event);
+}, true);
+
+// tellLate tells the outcome of work whose dialog or view is gone. The next user learns nothing about it.
+/** @param {string} text @param {AbortController} sentIn the visit in which the work began */
+const tellLate = (text, sentIn) => window.alert(sentIn === visit ? text : 'A change from before this sign-in may have failed.');
+
+// useOutcome keeps the outcome of a dialog's work, for the view that has opened the dialog. If the user has left
+// that view meanwhile, as with the browser's Back, the outcome is told in an alert.
+/** @template {{text: string}} T @param {string} title @returns {Kept<T>} */
+export function useOutcome(title) {
+  const [outcome, setOutcome] = useState(/** @type {T | null} */ (null));
+  const [view] = useState({ visit, gone: false });
+  useLayoutEffect(() => () => { view.gone = true; }, []);
+  return [outcome, (next) => (view.gone && next ? tellLate(`${title}\n${next.text}`, view.visit) : setOutcome(next))];
+}
+
+// useQuestionOnLeaving has the browser ask before it closes the page.
+/** @param {boolean} wanted */
+function useQuestionOnLeaving(wanted) {
+  useLayoutEffect(() => {
+    /** @param {Event} event */
+    const ask = (event) => wanted && event.preventDefault();
+    addEventListener('beforeunload', ask);
+    return () => removeEventListener('beforeunload', ask);
+  }, [wanted]);
 }
 
 // Dialog asks for something. submit gets the form's fields by name, and a signal for its writes that
@@ -25,6 +66,7 @@ export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', 
   const [busy, setBusy] = useState(false);
   const [life] = useState(() => new AbortController());
   useLayoutEffect(() => () => life.abort(), []);
+  useQuestionOnLeaving(busy && !!writes);
   useEffect(() => {
     const opener = /** @type {HTMLElement} */ (document.activeElement);
     box.current.showModal();
@@ -44,8 +86,7 @@ export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', 
       if (!life.signal.aborted) done(result);
     } catch (error) {
       setWrong(error.message);
-      const report = sentIn === visit ? `${title}\n${error.message}` : 'A change from before this sign-in may have failed.';
-      if (writes && life.signal.aborted && !isAbort(error)) window.alert(report);
+      if (writes && life.signal.aborted && !isAbort(error)) tellLate(`${title}\n${error.message}`, sentIn);
     }
     setBusy(false);
   }
@@ -70,10 +111,10 @@ export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', 
     </dialog>`;
 }
 
-/** @param {{api: Api, why: string, now: Overview | null, close(): void, done(next: Session): void}} props */
-export function SignIn({ api, why, now, done, close }) {
+/** @param {{api: Api, why: string, now: Overview | null, close(): void, done(next: Session): void, signOut(): void}} props */
+export function SignIn({ api, why, now, done, close, signOut }) {
   const [typed, setTyped] = useState(false);
-  if (!why && now?.passwords === false) {
+  if (!why && !api.session.login.name && now?.passwords === false) {
     return html`
       <${Dialog} key="off" title="Authentication is off" cancel="Close" close=${close}>
         <p>Every client that can connect may read and change all keys, so there is no need to sign in.</p>
@@ -85,6 +126,9 @@ export function SignIn({ api, why, now, done, close }) {
   return html`
     <${Dialog} title="Sign in" action="Sign in" close=${close} submit=${submit} done=${done}>
       ${why && html`<p>${why}</p>`}
+      ${api.session.login.name && html`<div class="title">
+        <span>You are signed in as <strong><bdi>${visible(api.session.login.name)}</bdi></strong>.</span>
+        <button type="button" onClick=${signOut}>Sign out</button></div>`}
       <label>Name <input name="user" autocomplete="username" autofocus /></label>
       <label>Password <input name="password" type="password" autocomplete="current-password" /></label>
       ${(typed || api.session.typed) && html`
@@ -103,12 +147,11 @@ export function NewKey({ draft, close, done, denied }) {
   const [first] = useState({ ...draft.fields });
   /** @param {Targeted<HTMLInputElement>} event */
   const keep = ({ target }) => { draft.fields[target.name] = target.value; };
-  const start = api.names.title(api.names.inside(within)).replace(/\*$/, '');
-  const proposed = missing && api.names.title(missing);
+  const { proposed, help, keyOf } = nameField(api.names, missing ?? api.names.inside(within));
   /** @param {Fields} fields @param {AbortSignal} signal */
   async function make({ name, value, ttl }, signal) {
-    const key = name === proposed ? missing : api.names.fromText(name);
-    if (key === api.names.top || !key || name === start && !missing) throw new Error('Give it a name.');
+    const key = keyOf(name);
+    if (key === api.names.top || !key || (name === proposed && !missing)) throw new Error('Give it a name.');
     const write = dir && api.makeDir ? api.makeDir(key, ttl, signal)
       : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl, signal);
     write.catch((error) => error.stranger && denied(error)); // this dialog covers the button that signs in
@@ -118,8 +161,9 @@ export function NewKey({ draft, close, done, denied }) {
   return html`
     <${Dialog} title=${dir ? 'New directory' : 'New key'} action="Create" writes
       close=${close} submit=${make} done=${done}>
-      <label>Name <input name="name" defaultValue=${first.name ?? proposed ?? start} onInput=${keep} spellcheck="false"
+      <label>Name <input name="name" defaultValue=${first.name ?? proposed} onInput=${keep} spellcheck="false"
         autocomplete="off" autofocus /></label>
+      ${help}
       ${!dir && html`<label>Value <textarea name="value" defaultValue=${first.value} onInput=${keep} spellcheck="false"></textarea></label>`}
       <label>Expires after <input name="ttl" defaultValue=${first.ttl} onInput=${keep} type="number" min="1" placeholder="never" /></label>
       <p class="dim">${api.newKeyHelp}</p>

@@ -1,9 +1,9 @@
 // The state of a key that is shown, and perhaps edited, apart from how it looks.
 import { useLayoutEffect } from 'preact';
-import { codes, isAbsent, ownDrafts, removed, visit } from './api.js';
+import { codes, isAbsent, isGap, ownDrafts, removed, visit } from './api.js';
 import { listen } from './live.js';
 import { outcomeText } from './outcome.js';
-import { left, pretty } from './text.js';
+import { left, pretty, sameBytes } from './text.js';
 
 // An editor in a browser ends its lines with \n. toEditor says whether a value can come back as it was.
 /** @param {string} text */
@@ -34,7 +34,8 @@ class Editing {
   interrupted = false; // a sign-in has hidden the unsaved text
   saves = 0;
   index = 0; // of the newest event or read
-  missed = false; // events were missed, so a restore may have brought an older value back
+  gaps = 0; // times that the key was not watched
+  missed = false; // after a gap, any index may be the newest: the server may have gone back, or lost its data
 
   /** @param {Api} api @param {string} name */
   constructor(api, name) {
@@ -64,6 +65,17 @@ class Editing {
     else all.delete(this);
     if (dirty !== this.dirty) listUnsaved();
     this.render?.();
+  }
+
+  // distrust follows a time in which the key was not watched.
+  distrust() {
+    this.set({ gaps: this.gaps + 1, missed: true, index: 0, later: null });
+  }
+
+  // discard drops the user's text, and with it a conflict.
+  discard() {
+    if (this.theirs) this.show(this.theirs);
+    else this.set({ draft: this.text.shown });
   }
 
   /** @param {Decoded} node */
@@ -103,15 +115,23 @@ class Editing {
       this.later = event;
       return;
     }
-    const known = (this.theirs ?? this.node)?.modifiedIndex ?? 0;
-    const restored = this.missed && (modifiedIndex < known || this.gone);
+    const isNews = this.isNews(event);
     this.missed = false;
-    if (modifiedIndex <= known && !restored) return;
+    if (!isNews) return;
     if (removed(event) || dir) {
       if (this.gone) return;
       const how = event.action === 'expire' ? 'has expired' : 'was removed';
       this.set({ gone: true, theirs: null, note: `This key ${how}. ${this.dirty ? 'Saving makes it anew.' : ''}` });
     } else this.changed(this.api.decode(event.node));
+  }
+
+  /** @param {Change} event */
+  isNews(event) {
+    const known = this.theirs ?? this.node;
+    const { modifiedIndex } = event.node;
+    if (!known || this.gone || modifiedIndex > known.modifiedIndex) return true;
+    if (!this.missed) return false;
+    return modifiedIndex < known.modifiedIndex || removed(event) || !sameBytes(known, this.api.decode(event.node));
   }
 
   // changed takes what was written meanwhile, perhaps by a save that got no answer. Services write the
@@ -128,12 +148,12 @@ class Editing {
   }
 
   async read() {
-    try {
-      this.told({ action: 'set', node: await this.api.read(this.name) });
-    } catch (error) {
+    const { gaps } = this;
+    const event = await this.api.read(this.name).then((node) => ({ action: 'set', node }), (error) => {
       if (!isAbsent(error)) throw error;
-      this.told({ action: 'delete', node: { key: this.name, modifiedIndex: error.body.index } });
-    }
+      return { action: 'delete', node: { key: this.name, modifiedIndex: error.body.index } };
+    });
+    if (gaps === this.gaps) this.told(event); // another read follows a gap
   }
 
   // again looks for a change that has no event, such as a refreshed TTL.
@@ -144,12 +164,13 @@ class Editing {
   async save(over = this.node) {
     if (!over || this.saving) return;
     const conditions = this.gone ? { prevExist: false } : { prevIndex: over.modifiedIndex };
-    const sent = this.draft;
+    const { draft: sent, gaps } = this;
     const value = sent.replaceAll('\n', this.text.end);
     this.set({ saving: true, note: '' });
     try {
       const ttl = this.gone ? 0 : left(over);
       const node = await this.api.write(this.name, value, conditions, ttl, null);
+      if (gaps === this.gaps) this.missed = false;
       this.saved({ ...node, text: value, bytes: new TextEncoder().encode(value) }, sent);
     } catch (error) {
       if (error.unknown) this.doubts.set(value, sent);
@@ -165,7 +186,6 @@ class Editing {
     const { draft } = this;
     this.doubts.clear();
     this.indented = false;
-    this.missed = false;
     this.saves++;
     this.show(node, 'Saved.');
     if (draft !== sent) this.set({ draft, note: 'Saved, except what you have typed since.' });
@@ -195,8 +215,8 @@ class Editing {
 /** @type {Set<Editing>} */
 const all = new Set(); // the key that is shown, and those that any user has left with unsaved text
 
-listen(({ action }) => {
-  if (action === 'missed') all.forEach((edit) => edit.set({ missed: true, index: 0 }));
+listen((event) => {
+  if (isGap(event)) all.forEach((edit) => edit.distrust());
 });
 
 // editingOf returns the state of a key. Unsaved text is still there when its user comes back, or has signed in meanwhile.

@@ -1,4 +1,5 @@
 import { html, useEffect, useRef, useState } from 'preact';
+import { unwritable } from './api.js';
 import { diff } from './diff.js';
 import { useMemo } from './memo.js';
 import { merge } from './merge.js';
@@ -26,12 +27,12 @@ export function Editor({ edit, writable }) {
   const field = useRef();
   useEffect(() => { if (edit.interrupted && document.activeElement?.id === 'user') field.current.focus(); }, []);
   const asked = useRef(false);
-  // Rights are looked up when somebody begins to edit, not for each key that is read.
+  // Rights are looked up when somebody begins to edit, not for each key that is read. In v3 that
+  // would take a request for each role.
   async function begin() {
-    if (!writable || asked.current || !edit.api.session.restricted) return;
+    if (!writable || asked.current || edit.api.version !== 'v2') return;
     asked.current = true;
-    const allowed = await edit.api.loadAccess().then((access) => access.mayWrite?.(edit.name)).catch(() => true);
-    if (allowed === false) edit.set({ allowed, note: 'You may read this key, but not change it.' });
+    if (await unwritable(edit.api, [edit.name]).catch(() => '')) edit.set({ allowed: false, note: 'You may read this key, but not change it.' });
   }
   /** @param {KeyboardEvent} event */
   function pressed(event) {
@@ -80,7 +81,7 @@ export function Conflict({ edit }) {
       <div class="buttons">
         ${both !== null && html`<button class="primary" onClick=${() => takeBoth(both)}>Take both</button>`}
         <button onClick=${() => edit.save(theirs)}>Save mine</button>
-        <button onClick=${() => edit.show(theirs)}>Take theirs</button>
+        <button onClick=${() => edit.discard()}>Take theirs</button>
       </div>
     </div>`;
 }

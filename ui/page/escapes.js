@@ -18,10 +18,21 @@ function escape(character) {
 /** @type {Rename} */
 export const visible = (text) => text.replace(unprintable, escape);
 
+// doubtfulSpace is a space that does not show at the edge of a name or beside another, or that looks
+// like the ordinary space.
+const doubtfulSpace = /(?<![^/ ]) | (?![^/])|[^\S ]/g;
+
+// visibleName is visible for a path.
+/** @type {Rename} */
+export const visibleName = (path) => visible(path).replace(doubtfulSpace, escape);
+
+// asCharacters returns bytes in the form that this file takes.
+/** @param {Uint8Array} bytes */
+export const asCharacters = (bytes) => Array.from(bytes, (b) => String.fromCharCode(b)).join('');
+
 // toBytes returns the bytes of a name in JSON. base64 is there for one that is not UTF-8.
 /** @param {string} text @param {string} [base64] */
-export const toBytes = (text, base64) => (
-  base64 ? atob(base64) : Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join(''));
+export const toBytes = (text, base64) => (base64 ? atob(base64) : asCharacters(new TextEncoder().encode(text)));
 
 // toText returns null if the bytes are not UTF-8.
 /** @param {string} bytes */
@@ -38,9 +49,17 @@ export function toText(bytes) {
 const numbered = (bytes, odd, mark, radix, width) => (
   bytes.replace(odd, (c) => mark + c.charCodeAt(0).toString(radix).padStart(width, '0')));
 
-// readable is visible for bytes.
+// readable is visibleName for bytes.
 /** @type {Rename} */
-export const readable = (bytes) => visible(toText(bytes) ?? numbered(bytes, /[\x80-\xff]/g, '\\x', 16, 2));
+export const readable = (bytes) => visibleName(toText(bytes) ?? numbered(bytes, /[\x80-\xff]/g, '\\x', 16, 2));
+
+// unescaped returns the bytes that a text with escapes stands for. Two backslashes stand for one.
+/** @type {Rename} */
+export const unescaped = (text) => toBytes(text).replace(/\\(?:[\\nrt]|x([\da-f]{2})|u\{([\da-f]+)\})/g, (whole, byte, code) => {
+  if (byte) return String.fromCharCode(parseInt(byte, 16));
+  if (code) return toBytes(String.fromCodePoint(parseInt(code, 16)));
+  return Object.keys(short).find((character) => short[character] === whole) ?? '\\';
+});
 
 // forURL encodes bytes for a path, a query or a form. Slashes stay.
 /** @type {Rename} */

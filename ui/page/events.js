@@ -29,13 +29,18 @@ export function Events({ api, name }) {
     });
     /** @type {Change[]} */
     const waiting = [];
+    const reach = name === api.names.top ? maxEvents : undefined; // each change is below the top
+    const recall = () => api.remembered?.(name, true, abort.signal, reach).then(add, () => {}); // the listing says what is wrong
     const stop = listen((event) => {
+      if (event.action === 'missed') { // the listed events may be another cluster's
+        setEvents([]);
+        recall();
+      }
       if (!api.names.isBelow(event.node.key, name)) return;
       if (!waiting.length) setTimeout(() => add(waiting.splice(0), new Date()), drawDelay);
       waiting.push(event);
     });
-    const reach = name === api.names.top ? maxEvents : undefined; // each change is below the top
-    api.remembered?.(name, true, abort.signal, reach).then(add, () => {}); // the listing says what is wrong
+    recall();
     return () => {
       abort.abort();
       stop();

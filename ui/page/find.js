@@ -29,8 +29,9 @@ async function addressOf(api, text) {
 }
 
 // Find goes to a key whose path is entered, with suggestions from the server, or searches for the text.
-/** @param {{api: Api, search?: string}} props */
-export function Find({ api, search }) {
+// It calls again if that place is shown already.
+/** @param {{api: Api, search?: string, again(): void}} props */
+export function Find({ api, search, again }) {
   const [found, setFound] = useState(/** @type {string[]} */ ([]));
   const latest = useRef('');
   /** @type {Ref<HTMLInputElement>} */
@@ -52,7 +53,9 @@ export function Find({ api, search }) {
     const text = event.target.find.value.trim();
     const from = location.hash;
     const to = text && await addressOf(api, text);
-    if (to && field.current && location.hash === from) location.hash = to;
+    if (!to || !field.current || location.hash !== from) return;
+    location.hash = to;
+    if (location.hash === from) again();
   }
   return html`
     <form class="find" role="search" onSubmit=${submit}>

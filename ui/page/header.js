@@ -11,8 +11,8 @@ const states = { live: 'live', lost: 'not live, trying again' };
 export const useHolder = () => useCurrent({ read: holder }, []).answer ?? '';
 
 // Header is the line above everything.
-/** @param {{api: Api, at: Place, cluster: Cluster, live: string, canWrite: boolean, signIn(): void}} props */
-export function Header({ api, at, cluster, live, canWrite, signIn }) {
+/** @param {{api: Api, at: Place, cluster: Cluster, live: string, canWrite: boolean, signIn(): void, searchAgain(): void}} props */
+export function Header({ api, at, cluster, live, canWrite, signIn, searchAgain }) {
   const certified = useHolder();
   const user = api.session.user || certified;
   return html`
@@ -24,11 +24,11 @@ export function Header({ api, at, cluster, live, canWrite, signIn }) {
         <a href=${api.names.access} aria-current=${!!at.access}>Access</a>
         <a href="manual/" target="_blank">Manual</a>
       </nav>
-      <${Find} api=${api} search=${at.search} />
+      <${Find} api=${api} search=${at.search} again=${searchAgain} />
       <${Health} cluster=${cluster} />
       <span class="dim" role="status">${states[cluster.lost && live === 'live' ? 'lost' : live]}</span>
       ${!canWrite && html`<span class="dim">read-only</span>`}
-      <button id="user" onClick=${signIn} title=${user && 'Sign in as somebody else. Reloading the page signs out.'}>${user || 'Sign in'}</button>
+      <button id="user" onClick=${signIn} title=${user && 'Sign out, or sign in as somebody else'}>${user || 'Sign in'}</button>
     </header>`;
 }
 

@@ -1,30 +1,24 @@
 // The dialogs that rename a key and change its TTL. They are loaded on first use.
 import { html, useState } from 'preact';
 import { Dialog } from './dialogs.js';
-import { forURL, visible } from './escapes.js';
+import { nameField } from './namefield.js';
 import { explained } from './outcome.js';
+import { surroundingsOf } from './surroundings.js';
 import { left } from './text.js';
-import { moment, nodeAt, pathInV2 } from './undo/past.js';
-import { scopeOf } from './undo/scopes.js';
 
 /** @typedef {{api: Api, edit: Editing & {node: Decoded}, close(): void}} Props */
 
 // expiresElsewhere reports whether a shared key has a TTL or a lease that only the other API sees.
 /** @param {Api} api @param {Decoded} node */
 async function expiresElsewhere(api, node) {
-  const path = pathInV2(scopeOf(api, node.key));
-  if (!path || node.expiration || node.lease) return false;
-  const { shared } = await moment(api.request, 'dir=' + forURL(path));
-  if (!shared) return false;
-  const inV2 = await nodeAt(api.request, path, 'quorum=true&values=false&recursive=true'); // for timed
-  return !!inV2.node?.expiration || !!inV2.past.timed?.length;
+  if (node.expiration || node.lease) return false;
+  return (await surroundingsOf(api, node.key)).expiresInShare(api.names.asBytes(node.key));
 }
 
 // move reads the key again, because its TTL may have been renewed without an event.
 /** @param {Api} api @param {string} from @param {string} to @param {AbortSignal} signal */
 async function move(api, from, to, signal) {
   if (!to || to === from || to === api.names.top) throw new Error('give it a new name');
-  if (api.version === 'v2' && /\/\.\.?(\/|$)/.test(to)) throw new Error('a name cannot be . or ..');
   const node = await api.read(from);
   if (await expiresElsewhere(api, node)) {
     throw new Error('this shared key expires through the other API. Rename it there');
@@ -34,18 +28,19 @@ async function move(api, from, to, signal) {
 
 /** @param {Props} props */
 export function Rename({ api, edit, close }) {
-  const title = api.names.title(edit.name);
+  const { proposed, help, keyOf } = nameField(api.names, edit.name);
   /** @param {Fields} fields @param {AbortSignal} signal */
   async function rename({ name }, signal) {
-    const to = name === title ? edit.name : api.names.fromText(name);
+    const to = keyOf(name);
     await explained('renamed', move(api, edit.name, to, signal));
     return api.names.link(to);
   }
   return html`
-    <${Dialog} title=${`Rename ${visible(title)}`} action="Rename" writes
+    <${Dialog} title=${`Rename ${api.names.title(edit.name)}`} action="Rename" writes
       close=${close} submit=${rename} done=${location.replace.bind(location)}>
-      <label>New name <input name="name" defaultValue=${title} spellcheck="false" autocomplete="off"
+      <label>New name <input name="name" defaultValue=${proposed} spellcheck="false" autocomplete="off"
         required autofocus /></label>
+      ${help}
       <p class="dim">The key keeps its value and its ${api.version === 'v2' ? 'TTL' : 'lease'}.${' '}
         Its history stays under the old name.</p>
     <//>`;
@@ -64,7 +59,7 @@ export function ChangeTTL({ api, edit, close }) {
     edit.set({ note: ttl ? 'The TTL was changed.' : 'The key has no TTL now.' });
   }
   return html`
-    <${Dialog} title=${`TTL of ${visible(api.names.title(edit.name))}`} action="Set" writes
+    <${Dialog} title=${`TTL of ${api.names.title(edit.name)}`} action="Set" writes
       close=${close} submit=${change} done=${close}>
       <label>Expires after <input name="ttl" type="number" min="1" placeholder="never"
         defaultValue=${seconds} autofocus /></label>

@@ -116,13 +116,14 @@ function useNewKey(api) {
 // Keys is the page for the keys of one API: their tree, what is at the place that the address says, and the dialogs. It calls
 // begun(empty) when the first keys are there.
 /** @param {KeysProps} props */
-export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, signedIn }) {
+export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, signedIn, signOut }) {
   const [live, setLive] = useState('');
   const [asking, setAsking] = useState(/** @type {Asking | null} */ (null));
   const [note, setNote] = useState('');
   const [removal, setRemoval] = useState(/** @type {Removal | null} */ (null));
   const [shares, setShares] = useState(/** @type {string[]} */ ([]));
   const [unsaved, setUnsaved] = useState(/** @type {string[]} */ ([]));
+  const [searches, searchAgain] = useReducer((n) => n + 1, 0);
   const { draft, make, close } = useNewKey(api);
   const { tree, failed, reveal } = useTree({ api, at, begun }, setNote, setAsking);
   const { names, session } = api;
@@ -139,6 +140,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
   const title = view || at.search || (at.key && names.title(at.key));
   useEffect(() => { document.title = title ? `${title} – Pando` : 'Pando'; }, [title]);
   const follows = tree.begun && tree.roots.length > 0 && !(session.barred && tree.whole);
+  const hiddenKey = api.version === 'v2' && at.key?.includes('/_') && !outside ? at.key : undefined;
 
   /** @param {string} key */
   const created = (key) => {
@@ -150,18 +152,19 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
   const isDir = shown && (tree.dirs.has(shown) || tree.find(shown)?.dir);
   return html`
     ${follows && html`
-      <${View} of="Follow" api=${api} tree=${tree} lost=${cluster.lost} state=${setLive} denied=${failed} />`}
+      <${View} of="Follow" api=${api} tree=${tree} hiddenKey=${hiddenKey} lost=${cluster.lost} state=${setLive} denied=${failed} />`}
     <${View} of="Look" closely=${!!at.cluster || asking?.sign === ''} cluster=${cluster} looked=${looked} />
     ${session.known && html`
       <${View} of="ListShares" api=${api} now=${cluster.now} found=${setShares} />`}
     <${View} of="ListUnsaved" api=${api} found=${setUnsaved} />
     <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${follows && !outside && live}
-      canWrite=${canWrite} at=${at} signIn=${() => setAsking({ sign: '' })} />
+      canWrite=${canWrite} at=${at} signIn=${() => setAsking({ sign: '' })} searchAgain=${searchAgain} />
     ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
     ${removal && html`<${View} of="Removed" key=${removal.index} api=${api} ...${removal} close=${() => setRemoval(null)} />`}
     ${draft && html`<${View} of="NewKey" key=${draft} draft=${draft} close=${close} done=${created} denied=${failed} />`}
     ${asking && html`
-      <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${() => setAsking(null)} done=${signedIn} />`}
+      <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${() => setAsking(null)}
+        done=${signedIn} signOut=${signOut} />`}
     <main class=${view ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
       <nav aria-label="Tree">
         ${v3 === 'used' && html`<${Choice} home=${names.home} />`}
@@ -174,7 +177,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
       ${at.access && session.known && html`
         <${View} of="Later" load=${loadAccessView} api=${api} both=${v3 === 'used' || v3 === 'unused'} />`}
       ${at.search && mayRead && html`
-        <${View} of="Search" api=${api} other=${other} text=${at.search} values=${at.values} hidden=${tree.hidden} />`}
+        <${View} of="Search" key=${searches} api=${api} other=${other} text=${at.search} values=${at.values} hidden=${tree.hidden} />`}
       ${shown && mayRead && html`<${View} of="Detail" api=${api} tree=${tree} name=${shown} shares=${shares}
         reveal=${() => reveal(shown)} canWrite=${canWrite} denied=${failed} make=${make} other=${other}
         gone=${setRemoval} goUp=${() => go(names.parent(shown))} />`}

@@ -8,7 +8,7 @@ import { useCurrent } from './live.js';
 import { RemoveKey } from './remove.js';
 import { duration, hex, left, maxShown, size as sizeOf } from './text.js';
 
-const doubtPause = 2000; // ms between two reads while the outcome of a save is unknown
+/** @typedef {'Rename' | 'ChangeTTL' | 'RemoveKey'} Question */
 
 // isLarge takes the size of a response, in which base64 takes a third more.
 export const isLarge = (size = 0) => size > maxShown * 1.4;
@@ -18,34 +18,52 @@ export const isLarge = (size = 0) => size > maxShown * 1.4;
 export function KeyView({ api, tree, name, size, canWrite, denied, gone, goUp, saved }) {
   const [, render] = useState(0);
   const [e] = useState(() => editingOf(api, name));
-  const [removing, setRemoving] = useState(false);
-  const [asking, setAsking] = useState(/** @type {'Rename' | 'ChangeTTL' | null} */ (null));
+  const [asking, setAsking] = useState(/** @type {Question | null} */ (null));
   const large = isLarge(size);
   /** @param {Failure} error */
   const failed = (error) => (error.denied ? denied(error) : e.set({ note: error.message }));
 
   useLayoutEffect(() => e.enter(() => render((n) => n + 1), denied), []);
-  // An event brings the new value, so it needs no read. But the watch does not tell of hidden keys.
-  const pause = e.doubts.size && name.includes('/_') ? doubtPause : Infinity;
-  const source = { read: async () => large || e.read(), concerns: () => false, pause: () => pause, denied };
-  const { error } = useCurrent(source, [tree, tree.begun, large, pause]);
+  useLayoutEffect(() => e.distrust(), [tree]);
+  // An event brings the new value, so it needs no read.
+  const source = { read: async () => large || e.read(), concerns: () => false, denied };
+  const { error } = useCurrent(source, [tree, tree.begun, large]);
   useEffect(() => { if (e.saves) saved(); }, [e.saves]);
 
   async function save() {
     const { bytes } = await api.read(name);
     download(new Blob([bytes]), api.names.base(name));
   }
+  // ask opens a dialog. A large value is read only now.
+  /** @param {Question} question */
+  function ask(question) {
+    if (large) e.read().then(() => e.node && setAsking(question), failed);
+    else setAsking(question);
+  }
   function removed() {
-    e.set({ draft: e.text.shown });
+    e.discard();
     goUp();
   }
 
-  if (large || e.node && e.node.bytes.length > maxShown) {
+  const writable = canWrite && e.allowed;
+  const actions = html`
+    <button onClick=${() => save().catch(failed)}>Download</button>
+    ${writable && !e.gone && html`
+      <button disabled=${e.dirty} onClick=${() => ask('Rename')}>Rename</button>
+      <button onClick=${() => ask('ChangeTTL')}>Set TTL</button>
+      <button class="danger" onClick=${() => ask('RemoveKey')}>Remove</button>`}`;
+  const close = () => setAsking(null);
+  const dialog = asking === 'RemoveKey'
+    ? html`<${RemoveKey} api=${api} name=${name} node=${e.node} close=${close} gone=${gone} done=${removed} />`
+    : asking && html`<${Later} key=${asking} load=${async () => (await import('./keydialogs.js'))[asking]}
+      api=${api} edit=${e} close=${close} />`;
+
+  if (large || (e.node && e.node.bytes.length > maxShown)) {
     return html`<p>This value has more than 1 MB, too much to show.</p>
-      <div class="buttons"><button onClick=${() => save().catch(failed)}>Download</button></div>`;
+      <p role="status">${e.note}</p>
+      <div class="buttons">${actions}</div>${dialog}`;
   }
   if (!e.node) return html`<p role="status">${error?.message ?? e.note}</p>`;
-  const writable = canWrite && e.allowed;
   return html`
     ${error && html`<p class="bad" role="status">This value may be out of date: ${error.message}</p>`}
     <${Facts} edit=${e} />
@@ -58,17 +76,11 @@ export function KeyView({ api, tree, name, size, canWrite, denied, gone, goUp, s
       ${writable && e.node.text !== null && !e.theirs && html`
         <button class=${e.dirty || e.gone ? 'primary' : ''} disabled=${!e.dirty && !e.gone && !e.indented || e.saving}
           onClick=${() => e.save()}>Save</button>`}
-      ${e.dirty && html`<button onClick=${() => e.set({ draft: e.text.shown })}>Discard</button>`}
+      ${e.dirty && html`<button onClick=${() => e.discard()}>Discard</button>`}
       <${Format} edit=${e} />
-      <button onClick=${() => save().catch(failed)}>Download</button>
-      ${writable && !e.gone && html`
-        <button disabled=${e.dirty} onClick=${() => setAsking('Rename')}>Rename</button>
-        <button onClick=${() => setAsking('ChangeTTL')}>Set TTL</button>
-        <button class="danger" onClick=${() => setRemoving(true)}>Remove</button>`}
+      ${actions}
     </div>
-    ${asking && html`<${Later} key=${asking} load=${async () => (await import('./keydialogs.js'))[asking]}
-      api=${api} edit=${e} close=${() => setAsking(null)} />`}
-    ${removing && html`<${RemoveKey} api=${api} name=${name} node=${e.node} close=${() => setRemoving(false)} gone=${gone} done=${removed} />`}`;
+    ${dialog}`;
 }
 
 const overdue = 2000; // ms that a key may still be there after its time

@@ -1,7 +1,6 @@
 // What a directory holds, live and in pages.
 import { html, useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact';
 import { isAbsent, removed } from './api.js';
-import { visible } from './escapes.js';
 import { Excerpt } from './excerpt.js';
 import { mayPass, useCurrent } from './live.js';
 import { duration, left, renewalPause } from './text.js';
@@ -90,7 +89,7 @@ function emptyText({ names, version }, dir) {
 // KeyLink names a key or directory below dir.
 /** @param {{api: Api, node: Entry, dir: string}} props */
 export const KeyLink = ({ api: { names }, node, dir }) => html`
-  <a href=${names.link(node.key)}><bdi>${visible(names.within(node.dir ? names.inside(node.key) : node.key, dir))}</bdi></a>`;
+  <a href=${names.link(node.key)}><bdi>${names.within(node.dir ? names.inside(node.key) : node.key, dir)}</bdi></a>`;
 
 // countOf: v2 counts what is directly in a directory, and v3 all keys below.
 /** @param {Api} api @param {Entry} node */
@@ -101,7 +100,7 @@ function countOf({ version }, { count }) {
 }
 
 /** @param {{node: Entry}} props */
-function Countdown({ node }) {
+export function Countdown({ node }) {
   const [, tick] = useReducer((n) => n + 1, 0);
   useEffect(() => {
     const timer = setInterval(tick, 1000);

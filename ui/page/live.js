@@ -1,14 +1,20 @@
 // One recursive watch for the whole page: a browser allows six connections to a host. It is closed
 // while the tab is hidden.
 import { useLayoutEffect, useState } from 'preact';
-import { codes } from './api.js';
+import { ApiError, codes, isGap } from './api.js';
 import { drawDelay } from './tree.js';
 
 /** @type {Set<(event: Change) => void>} */
 const listeners = new Set();
 
-// listen has told called with each event, until the function that it returns is called. An event with
-// the action "missed" stands for changes that nobody could tell.
+/** @param {Change} event */
+const tell = (event) => listeners.forEach((told) => told(event));
+
+const [minPause, maxPause] = [500, 10000]; // ms between two watches
+
+// listen has told called with each event, until the function that it returns is called. An event without
+// a key is a gap: the watch was interrupted, and nothing that was read before can be trusted. Its action is
+// "resumed" if the server still tells the changes in between, and otherwise "missed".
 /** @param {(event: Change) => void} told */
 export function listen(told) {
   listeners.add(told);
@@ -30,12 +36,13 @@ export function useCurrent({ read, concerns, pause, retry = 2000, denied }, inpu
   useLayoutEffect(() => {
     const abort = new AbortController();
     let last = /** @type {Current<T>} */ ({ answer: shown.answer });
-    let [reading, due, notBefore] = [false, 0, 0];
+    let [reading, due, notBefore, afterGap] = [false, 0, 0, false];
     async function readIfDue() {
       const begun = performance.now();
       if (reading || document.hidden || last.error?.denied || begun < Math.max(due, notBefore)) return;
-      [reading, due] = [true, Infinity];
-      last = await read(abort.signal, last.answer).then((answer) => ({ answer }), (error) => ({ ...last, error }));
+      const trusted = afterGap ? undefined : last.answer;
+      [reading, due, afterGap] = [true, Infinity, false];
+      last = await read(abort.signal, trusted).then((answer) => ({ answer }), (error) => ({ ...last, error }));
       if (abort.signal.aborted) return;
       const { answer, error } = last;
       const now = performance.now();
@@ -43,12 +50,15 @@ export function useCurrent({ read, concerns, pause, retry = 2000, denied }, inpu
       due = Math.min(due, now + (wait || Infinity));
       notBefore = now + Math.min(5000, 300 + 5 * (now - begun));
       reading = false;
+      afterGap ||= !!error && !trusted;
       show(last);
       if (error?.denied) denied?.(error);
     }
     const timer = setInterval(readIfDue, drawDelay);
     const stop = listen((event) => {
-      if (concerns && (event.action === 'missed' || concerns(event, reading ? undefined : last.answer))) due = 0;
+      if (!concerns) return;
+      afterGap ||= isGap(event);
+      if (isGap(event) || concerns(event, reading ? undefined : last.answer)) due = 0;
     });
     if (shown.error) show(last);
     readIfDue();
@@ -63,26 +73,46 @@ export function useCurrent({ read, concerns, pause, retry = 2000, denied }, inpu
 
 // Follow keeps a tree up to date for as long as it is shown. There is nothing to draw.
 // The watch begins again when the member is lost or back, because its connection may be dead.
-/** @param {Parameters<typeof follow>[0] & {lost: boolean}} props */
+/** @param {Parameters<typeof follow>[0]} props */
 export function Follow(props) {
-  useLayoutEffect(() => follow(props), [props.tree, props.lost]);
+  useLayoutEffect(() => follow(props), [props.tree, props.lost, props.hiddenKey]);
   return null;
 }
 
-// follow passes on each change that api tells. tree.index says where the watch begins. After changes were missed, all that is
-// shown is read again. It returns a function that ends the watch.
-/** @param {{api: Api, tree: Tree, state(state: string): void, denied(error: Failure): void}} props */
-function follow({ api, tree, state, denied }) {
-  let abort = new AbortController();
+// checkSameHistory throws if a watch has begun at another cluster, or below an index that the page has reached.
+/** @param {Tree} tree @param {number} reached @param {string} cluster @param {number} index */
+function checkSameHistory(tree, reached, cluster, index) {
+  const otherCluster = cluster !== (tree.cluster ?? cluster);
+  tree.cluster = cluster;
+  if (otherCluster || index < Math.max(reached, tree.since)) throw new ApiError(400, { errorCode: codes.historyCleared });
+}
 
-  /** @param {Change} event */
-  const tell = (event) => listeners.forEach((told) => told(event));
+// follow passes on each change that api tells, and is the only judge of whether the page is live. It
+// returns a function that ends the watch.
+//
+// Between two watches the server may have lost its data, or gone back to a backup. Its cluster ID and its
+// index need not show that. So all that is shown is read again before each watch except the first.
+/** @param {{api: Api, tree: Tree, hiddenKey?: string, lost: boolean, state(state: string): void, denied(error: Failure): void}} props */
+function follow({ api, tree, hiddenKey, lost, state, denied }) {
+  let abort = new AbortController();
 
   /** @param {AbortSignal} signal */
   async function once(signal) {
-    const resumed = tree.since > 0;
-    tree.since ||= tree.index;
-    for await (const event of api.watch({ tree, resumed, signal, begun: () => state('live') })) {
+    const reached = tree.index;
+    if (tree.stale) {
+      tree.forgetEvents();
+      await tree.reload();
+      signal.throwIfAborted();
+      tell({ action: reached ? 'resumed' : 'missed', node: { key: '', modifiedIndex: 0 } });
+    }
+    tree.stale = true;
+    tree.since = tree.index;
+    /** @param {string} cluster @param {number} index */
+    function begun(cluster, index) {
+      checkSameHistory(tree, reached, cluster, index);
+      state('live');
+    }
+    for await (const event of api.watch({ tree, hiddenKey, signal, begun })) {
       tree.apply(event);
       if (event.node) tell(event);
     }
@@ -90,33 +120,23 @@ function follow({ api, tree, state, denied }) {
 
   /** @param {AbortSignal} signal */
   async function run(signal) {
-    let pause = 500;
-    while (!signal.aborted) {
-      try {
-        if (tree.stale) {
-          await tree.reload();
-          if (signal.aborted) return;
-          tree.stale = false;
-          tell({ action: 'missed', node: { key: '', modifiedIndex: 0 } });
-        }
-        await once(signal);
-        pause = 500;
-      } catch (error) {
-        if (signal.aborted) return;
-        if (error.code === codes.historyCleared && !tree.stale) {
-          tree.forgetEvents();
-          continue;
-        }
-        state(error.denied ? 'denied' : 'lost');
-        if (error.denied) return denied(error);
-      }
+    for (let pause = minPause; !signal.aborted; pause = Math.min(2 * pause, maxPause)) {
+      /** @type {Failure | undefined} */
+      const error = await once(signal).then(() => undefined, (failure) => failure);
+      if (signal.aborted) return;
+      state(error?.denied ? 'denied' : 'lost');
+      if (error?.denied) return denied(error);
+      const cleared = error?.code === codes.historyCleared;
+      if (cleared) tree.index = 0; // the next watch begins at the present
+      if (cleared || !error) pause = minPause;
       await new Promise((resolve) => setTimeout(resolve, pause));
-      pause = Math.min(pause * 2, 10000);
     }
   }
 
   function visible() {
     abort.abort();
+    state(lost ? 'lost' : '');
+    tree.stale ||= document.hidden;
     if (document.hidden) return;
     abort = new AbortController();
     run(abort.signal);

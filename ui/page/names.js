@@ -1,4 +1,5 @@
 // The names of keys of the v2 API, as the page needs them. v3/names.js has functions of the same names.
+import { toBytes, toText, visibleName } from './escapes.js';
 
 export const home = '#';
 export const access = '#access';
@@ -11,7 +12,21 @@ export const base = (key) => key.slice(key.lastIndexOf('/') + 1);
 
 // title is a key as people read it.
 /** @type {Rename} */
-export const title = (key) => key;
+export const title = visibleName;
+
+// asBytes and fromBytes convert between a name and its bytes, with one character for each byte.
+/** @type {Rename} */
+export const asBytes = (key) => toBytes(key);
+/** @type {Rename} */
+export function fromBytes(bytes) {
+  const text = toText(bytes);
+  if (text === null) throw new Error('The page can write only names in UTF-8.');
+  return fromText(text);
+}
+
+// hasDots reports whether a path has the name . or .., which a browser would resolve in a URL.
+/** @param {string} path */
+export const hasDots = (path) => /\/\.\.?(\/|$)/.test(path);
 
 // link is the address of a key within this page.
 /** @type {Rename} */
@@ -35,7 +50,7 @@ export function place(hash) {
   if (hash === access) return { access: true };
   const text = unescape(hash.slice(1));
   if (/^(search|values)=/.test(text)) return { search: text.slice(7), values: text.startsWith('values') };
-  return text.startsWith('/') ? { key: text.replace(/(.)\/+$/, '$1') } : {};
+  return text.startsWith('/') ? { key: fromText(text) } : {};
 }
 
 // What people enter is a path, or a part of a name.
@@ -56,7 +71,7 @@ export const isBelow = (key, dir) => key.startsWith(inside(dir));
 
 // within is the title of a key below a directory, without that of the directory.
 /** @param {string} key @param {string} dir */
-export const within = (key, dir) => key.slice(inside(dir).length);
+export const within = (key, dir) => title(key.slice(inside(dir).length));
 
 // endsWith reports whether a key has ended when another did: a directory takes all below with it.
 /** @param {string} key @param {string} ended */
@@ -68,5 +83,5 @@ export function crumbs(key) {
   const parts = key.split('/').slice(1).filter(Boolean);
   const last = parts.length - 1;
   return [{ text: '/', key: top }, ...parts.map((part, i) => (
-    { text: part + (i < last ? '/' : ''), key: '/' + parts.slice(0, i + 1).join('/') }))];
+    { text: title(part) + (i < last ? '/' : ''), key: '/' + parts.slice(0, i + 1).join('/') }))];
 }

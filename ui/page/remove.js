@@ -1,24 +1,33 @@
 // The questions before a removal, and the line after it.
 import { html, useEffect, useState } from 'preact';
-import { Dialog } from './dialogs.js';
-import { visible } from './escapes.js';
+import { Dialog, useOutcome } from './dialogs.js';
 import { Later } from './later.js';
+import { useCurrent } from './live.js';
 import { explained } from './outcome.js';
 import { keyCount } from './text.js';
 
 /** @typedef {{api: Api, name: string, close(): void, done(): void, gone: DetailProps['gone']}} Props */
+
+// expiresUnseen reports whether a key expires with its directory, or through the other API.
+/** @param {Api} api @param {string} name */
+async function expiresUnseen(api, name) {
+  const { expiresAbove, expiresInShare } = await (await import('./surroundings.js')).surroundingsOf(api, name);
+  const key = api.names.asBytes(name);
+  return expiresAbove(key) || expiresInShare(key);
+}
 
 // RemoveKey removes a key if it has the value that it had when the question was asked.
 /** @param {Props & {node: Decoded}} props */
 export function RemoveKey({ api, name, node, close, done, gone }) {
   const [seen] = useState(node);
   const current = node.text !== null && node.text === seen.text ? node : seen;
+  const { answer: expires } = useCurrent({ read: () => expiresUnseen(api, name) }, []);
   /** @param {Fields} _ @param {AbortSignal} signal */
   const remove = async (_, signal) => gone({ name, index: await explained('removed', api.remove(current, signal)) });
   return html`
-    <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" writes
+    <${Dialog} title=${`Remove ${api.names.title(name)}?`} action="Remove" writes
       close=${close} submit=${remove} done=${done}>
-      ${(node.expiration || node.lease) && html`<p>This key expires, so an undo does not bring it back.</p>`}
+      ${(node.expiration || node.lease || expires) && html`<p>This key expires, so an undo does not bring it back.</p>`}
     <//>`;
 }
 
@@ -39,13 +48,13 @@ export function RemoveAll({ api, name, close, done, gone }) {
     throw new Error('Nothing was removed: there are new keys. Look at the number again.');
   }
   return html`
-    <${Dialog} title=${`Remove ${visible(api.names.title(name))}?`} action="Remove" writes
+    <${Dialog} title=${`Remove ${api.names.title(name)}?`} action="Remove" writes
       close=${close} submit=${remove} done=${done}>
       <p role="status" class=${wrong && 'bad'}>
         ${found ? html`This removes <strong>${keyCount(found.keys)}</strong>.` : wrong || 'Counting…'}
         ${found?.lacksHidden && ' It also removes any names that begin with _, which only root can count or bring back.'}</p>
       <label>Number of keys, to confirm <input name="typed" inputmode="numeric" autocomplete="off" required autofocus /></label>
-      <p class="dim">An undo does not bring back keys with a TTL or a lease.</p>
+      <p class="dim">An undo does not bring back keys with a TTL or a lease, or in a directory with a TTL.</p>
     <//>`;
 }
 
@@ -55,8 +64,9 @@ const loadUndo = async () => (await import('./undo/dialog.js')).UndoRemoval;
 /** @param {Removal & {api: Api, close(): void}} props */
 export function Removed({ api, name, keys, index, close }) {
   const [asking, setAsking] = useState(false);
-  const [outcome, setOutcome] = useState(/** @type {import('./undo/dialog.js').Outcome | null} */ (null));
-  const title = html`<bdi>${visible(api.names.title(name))}</bdi>`;
+  /** @type {Kept<import('./undo/dialog.js').Outcome>} */
+  const [outcome, setOutcome] = useOutcome('Undo');
+  const title = html`<bdi>${api.names.title(name)}</bdi>`;
   return html`
     <div class="note buttons" role="group" aria-label="Removal">
       <p role="status">${outcome ? html`Undo of ${title}: ${outcome.text}`

@@ -1,10 +1,9 @@
 // The keys that have a text in their names or values.
-import { html, useState } from 'preact';
-import { ApiError, isAbsent } from './api.js';
-import { visible } from './escapes.js';
+import { html, useLayoutEffect, useReducer, useState } from 'preact';
+import { ApiError, isAbsent, isGap, removed } from './api.js';
 import { Excerpt, briefOf, marked } from './excerpt.js';
 import { Later } from './later.js';
-import { useCurrent } from './live.js';
+import { listen, useCurrent } from './live.js';
 import { keyCount } from './text.js';
 
 const maxHits = 500;
@@ -28,11 +27,28 @@ async function* hitsIn(api, { key, kind }, text, options) {
   if (kind !== 'key') yield* api.find(key, text, options);
 }
 
+// outdates reports whether an event may change the result of a search.
+/** @param {Api} api @param {string} text @param {Result} result @param {Change} event */
+function outdates({ names, decode }, text, { hits, values }, event) {
+  const { key } = event.node;
+  const wanted = text.toLowerCase();
+  if (removed(event)) return hits.some((hit) => names.endsWith(hit.key, key));
+  if (hits.some((hit) => hit.key === key)) return !!values;
+  if (names.title(key).toLowerCase().includes(wanted)) return true;
+  return !!values && !!decode(event.node).text?.toLowerCase().includes(wanted);
+}
+
 // useHits returns the hits in the user's directories as they are found. If no name has the text, it
-// searches the values.
+// searches the values. A search can be costly, so a change of the keys only marks the result as outdated.
 /** @param {Asked} asked @param {number} most */
 function useHits({ api, text, values, hidden }, most) {
   const [result, setResult] = useState(/** @type {Result} */ ({ hits: [] }));
+  const [outdated, setOutdated] = useState(false);
+  const [searches, again] = useReducer((n) => n + 1, 0);
+  useLayoutEffect(() => listen((event) => {
+    if (isGap(event)) again();
+    else if (outdates(api, text, result, event)) setOutdated(true);
+  }), [result]);
   const { roots, barred, note } = api.session;
   /** @param {AbortSignal} signal */
   async function read(signal) {
@@ -56,6 +72,7 @@ function useHits({ api, text, values, hidden }, most) {
         }
       }
     }
+    setOutdated(false);
     show(false);
     await scan();
     if (!signal.aborted && !found.length && !inValues) {
@@ -64,8 +81,8 @@ function useHits({ api, text, values, hidden }, most) {
     }
     show(true);
   }
-  const { error } = useCurrent({ read, retry: 10000 }, [text, values, hidden, JSON.stringify(roots)]);
-  return { ...result, done: result.done || !!error, error };
+  const { error } = useCurrent({ read, retry: 10000 }, [text, values, hidden, JSON.stringify(roots), searches]);
+  return { ...result, done: result.done || !!error, error, outdated, again };
 }
 
 /** @param {Asked} asked */
@@ -85,13 +102,15 @@ export function Search(asked) {
 /** @param {Asked & {counted?: boolean}} asked */
 export function Matches(asked) {
   const { api, other, text, counted } = asked;
-  const { hits, values, done, more, error } = useHits(asked, maxHits);
+  const { hits, values, done, more, error, outdated, again } = useHits(asked, maxHits);
   const noName = values && !asked.values;
   const count = more ? `The first ${maxHits} are here.` : `${hits.length} found${other ? ` in ${api.version}` : ''}`;
   /** @param {Api} second */
   const viewOf = (second) => () => html`<${Elsewhere} api=${second} text=${text} values=${asked.values} />`;
   return html`
     ${counted && !error && html`<p class="dim" role="status">${done ? count : 'Searching…'}</p>`}
+    ${done && outdated && html`
+      <p role="status">Keys have changed since this search. <button onClick=${again}>Search again</button></p>`}
     ${noName && hits.length > 0 && html`<p role="status">No name has that text, but these values do:</p>`}
     ${!counted && !noName && hits.length > 0 && html`<p role="status">It is a part of these paths:</p>`}
     ${error && html`<p class="bad" role="alert">The search failed: ${error.message}</p>`}
@@ -120,7 +139,7 @@ function Elsewhere(asked) {
 /** @param {Asked & {hits: Brief[]}} props */
 const Hits = ({ api: { names }, text, values, hits }) => hits.length > 0 && html`
   <ul class="hits">${hits.map((node) => {
-    const title = visible(names.title(node.dir ? names.inside(node.key) : node.key));
+    const title = names.title(node.dir ? names.inside(node.key) : node.key);
     return html`<li key=${node.key}><a href=${names.link(node.key)}><bdi>${values ? title : marked(title, text)}</bdi></a>
       ${values && html` <${Excerpt} node=${node} wanted=${text} />`}</li>`;
   })}</ul>`;

@@ -22,6 +22,10 @@ export function size(n) {
 /** @param {number} n */
 export const keyCount = (n) => (n === 1 ? '1 key' : `${n} keys`);
 
+/** @param {Content} a @param {Content} b */
+export const sameBytes = ({ bytes: a }, { bytes: b }) => (
+  a === b || (!!a && a.length === b?.length && a.every((byte, i) => byte === b[i])));
+
 /** @param {number} seconds */
 export function brief(seconds) {
   if (seconds < 1e-3) return `${Math.round(seconds * 1e6)} µs`;

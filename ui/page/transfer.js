@@ -1,46 +1,10 @@
 // The dialog that copies a directory or imports a file, for both APIs. It is loaded on first use.
 import { html, useLayoutEffect, useRef, useState } from 'preact';
-import { checkAnswer } from './answers.js';
 import { Dialog } from './dialogs.js';
-import { visible } from './escapes.js';
-import { parseFile } from './json.js';
+import { nameField } from './namefield.js';
 import { isAbort } from './outcome.js';
 import { keyCount } from './text.js';
-
-/** @param {Content} a @param {Content} b */
-const same = ({ bytes: a }, { bytes: b }) => a === b || (a && a.length === b?.length && a.every((byte, i) => byte === b[i]));
-/** @type {<T extends {key: string}>(all: T[]) => Map<string, T>} */
-const byKey = (all) => new Map(all.map((one) => [one.key, one]));
-
-// changesOf returns the items that differ from the nodes on the server. Each has the prevIndex of
-// the node that it replaces, or 0.
-/** @type {(items: Item[], nodes: (KeyNode & Content)[]) => Write[]} */
-function changesOf(items, nodes) {
-  const [there, wanted] = [byKey(nodes), byKey(items)];
-  return items.flatMap((item) => {
-    const last = wanted.get(item.key) ?? item;
-    if (!same(last, item) || last.ttl !== item.ttl) throw new Error(`${item.key} is given twice.`);
-    if (last !== item) return [];
-    const old = there.get(item.key);
-    if (old?.dir && !item.dir) throw new Error(`${item.key} is a directory, so it takes no value.`);
-    if (old && (item.dir || same(old, item))) return [];
-    return [{ ...item, prevIndex: old?.modifiedIndex ?? 0 }];
-  });
-}
-
-// planOf works out what the form asks for: an import if it has a file, else a copy.
-/** @type {(api: Api, dir: string, fields: {to: string, file?: File}) => Promise<Plan>} */
-async function planOf({ names, loadBulk }, dir, fields) {
-  const bulk = await loadBulk();
-  const to = fields.file ? dir : bulk.directory(fields.to);
-  if (!fields.file && names.isBelow(names.inside(to), dir)) {
-    throw new Error('A directory cannot be copied into itself.');
-  }
-  const json = fields.file && parseFile(await fields.file.arrayBuffer());
-  const missing = checkAnswer(json);
-  const { items, note } = fields.file ? bulk.fromFile(json, to) : await bulk.fromDirectory(dir, to);
-  return { changes: changesOf(items, await bulk.existing(to, items)), note: missing + note };
-}
+import { planOf } from './transferplan.js';
 
 /** @param {number} count */
 const wereWritten = (count, unknown = false) => (
@@ -79,16 +43,17 @@ export function Transfer({ api, kind, name, close, report }) {
   return html`
     <${Dialog} title=${`${kind === 'copy' ? 'Copy' : 'Import into'} ${title}`} action=${action}
       close=${close} submit=${submit} done=${plan ? close : setPlan} writes=${!!plan}>
-      <div hidden=${!!plan}><${kind === 'copy' ? Target : Source} title=${title} /></div>
+      <div hidden=${!!plan}><${kind === 'copy' ? Target : Source} ...${nameField(api.names, name)} /></div>
       ${plan && html`<${Preview} names=${api.names} ...${plan} />`}
       ${progress > 0 && html`<progress value=${progress} max=${count}></progress>`}
     <//>`;
 }
 
-/** @param {{title: string}} props */
-const Target = ({ title }) => html`
-  <label>To <input name="to" defaultValue=${title.replace(/\/?$/, '-copy$&')} spellcheck="false"
-    required autofocus /></label>`;
+/** @param {ReturnType<typeof nameField>} props */
+const Target = ({ proposed, help }) => html`
+  <label>To <input name="to" defaultValue=${proposed.replace(/\/?$/, '-copy$&')} spellcheck="false"
+    required autofocus /></label>
+  ${help}`;
 
 const Source = () => html`
   <label>File <input name="file" type="file" accept=".json,application/json" required
@@ -102,7 +67,7 @@ const maxNew = 1000; // new keys that a preview lists
 function listOf(names, changes) {
   const added = changes.filter((change) => !change.prevIndex);
   const lines = [...changes.filter((change) => change.prevIndex), ...added.slice(0, maxNew)].map(
-    ({ key, dir, prevIndex }) => `${prevIndex ? '~' : '+'} ${visible(names.title(key))}${dir ? '/' : ''}`);
+    ({ key, dir, prevIndex, effect }) => `${prevIndex ? '~' : '+'} ${names.title(key)}${dir ? '/' : ''}${effect ? `  (${effect})` : ''}`);
   if (added.length > maxNew) lines.push(`+ ${added.length - maxNew} more`);
   return lines.join('\n');
 }

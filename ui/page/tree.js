@@ -5,6 +5,7 @@ import * as names from './names.js';
 const { base, endsWith, parent } = names;
 
 const partSize = 1000;
+const maxUnasked = 50000; // entries of a directory that are loaded to reach a key
 const [kept, maxKept] = [1000, 100000]; // recent events: always, and while a directory is being read
 
 // drawDelay is how many ms events are collected for one render. A render for each could not keep
@@ -25,9 +26,12 @@ export class Tree {
   /** @type {Row[] | null} */ listed = null;
   /** @type {number | null} */ timer = null;
   /** @type {boolean | undefined} */ hidden = false;
+  /** @type {string | undefined} */ cluster; // its ID, according to the last watch
   index = 0; // of the store: what is shown is at least that new
   since = 0; // recent has all events after this index; 0 until the watch begins
-  stale = false; // events were missed
+  stale = false; // the next watch needs a reload first
+  reloads = 0; // that have begun
+  reloading = 0; // that are under way
   begun = false;
   empty = 'There are no keys.';
 
@@ -65,7 +69,7 @@ export class Tree {
   /** @param {string} [key] */
   async begin(key) {
     await this.openTop();
-    if (key && key !== this.names.top) await this.reveal(key).catch(() => {}); // who shows the key says what is wrong
+    if (key && key !== this.names.top) await this.openWay(key).catch(() => {}); // who shows the key says what is wrong
     this.begun = true;
   }
 
@@ -125,9 +129,9 @@ export class Tree {
     if (!this.since) this.index = Math.min(this.index || index, index);
   }
 
-  // forgetEvents lets the next watch begin after a reload.
+  // forgetEvents prepares for another watch, which begins after the oldest of the following reads.
   forgetEvents() {
-    Object.assign(this, { stale: true, index: 0, since: 0, recent: [] });
+    Object.assign(this, { since: 0, recent: [] });
   }
 
   // load reads a directory, or more of it, and nothing of a key that is none. Whoever asks for one that is being read waits for that.
@@ -138,11 +142,13 @@ export class Tree {
     return reading;
   }
 
-  /** @param {string} key @param {boolean} more */
+  /** @param {string} key @param {boolean} more @returns {Promise<void>} */
   async read(key, more) {
+    const { reloads } = this;
     const old = more ? this.dirs.get(key) : undefined;
     let part = await this.list(key, old?.next);
     if (part.index < this.since) part = await this.list(key, old?.next);
+    if (reloads !== this.reloads) return this.read(key, more); // the response may be from a server that is gone
     this.readAt(part.index);
     if (!part.dir) {
       this.dirs.delete(key);
@@ -151,7 +157,7 @@ export class Tree {
     const nodes = old ? old.nodes.concat(part.nodes) : part.nodes;
     this.dirs.set(key, { nodes, next: part.next, open: this.dirs.get(key)?.open ?? true, index: (old ?? part).index });
     for (const event of this.recent) if (event.node.modifiedIndex > part.index) this.replay(event, key, old?.next);
-    this.changed();
+    if (!this.reloading) this.changed(); // a directory that shrinks for a moment would lose its scroll position
   }
 
   /** @type {(key: string, after?: string) => ReturnType<typeof list>} */
@@ -169,9 +175,24 @@ export class Tree {
     this.changed();
   }
 
-  // reveal opens the directories above a key, as far as the user may, and the key if it is one.
+  // reveal is openWay, and also loads each directory on the way up to the entry that leads to the key.
   /** @param {string} key */
   async reveal(key) {
+    await this.openWay(key);
+    for (let name = key; name !== this.names.top; name = this.above(name)) await this.loadUpTo(this.above(name), name);
+    await this.openWay(key);
+  }
+
+  /** @param {string} key of a directory @param {string} last the entry that it has to reach */
+  async loadUpTo(key, last) {
+    /** @param {Dir} [dir] */
+    const fallsShort = (dir) => dir?.next && dir.nodes.length < maxUnasked && (dir.nodes.at(-1)?.key ?? '') < last;
+    while (fallsShort(this.dirs.get(key))) await this.load(key, true);
+  }
+
+  // openWay opens the directories above a key, as far as the user may, and the key if it is one.
+  /** @param {string} key */
+  async openWay(key) {
     const way = [];
     for (let dir = this.above(key); dir !== this.names.top; dir = this.above(dir)) way.unshift(dir);
     for (const dir of way) {
@@ -185,17 +206,29 @@ export class Tree {
     this.changed();
   }
 
-  // reload reads every loaded directory again, after changes were missed.
+  // reload reads every loaded directory again, as far as it was loaded.
   async reload() {
-    const keys = [...this.dirs].filter(([key, dir]) => !dir.fixed && !this.find(key)?.root).map(([key]) => key);
-    if (!this.whole) await this.readRoots();
-    for (const key of keys) {
-      try {
-        await this.load(key);
-      } catch (error) {
-        if (!isAbsent(error)) throw error;
-        this.dirs.delete(key);
-      }
+    const loaded = [...this.dirs].filter(([, dir]) => !dir.fixed);
+    this.reloads++;
+    this.reloading++;
+    try {
+      await Promise.allSettled(loaded.map(([key]) => this.loading.get(key)));
+      if (!this.whole) await this.readRoots();
+      for (const [key, dir] of loaded) await this.readAgain(key, dir);
+    } finally {
+      this.reloading--;
+      this.changed();
+    }
+  }
+
+  /** @param {string} key @param {Dir} old */
+  async readAgain(key, old) {
+    try {
+      if (!this.find(key)?.root) await this.load(key);
+      await this.loadUpTo(key, old.nodes.at(-1)?.key ?? '');
+    } catch (error) {
+      if (!isAbsent(error)) throw error;
+      this.dirs.delete(key);
     }
   }
 
@@ -248,11 +281,12 @@ export class Tree {
   /** @param {Change} event */
   change(event) {
     const { key } = event.node;
-    if (isHidden(key) && !this.hidden) return;
     if (removed(event)) for (const dir of this.dirs.keys()) if (endsWith(dir, key)) this.dirs.delete(dir);
-    for (let name = key; name !== '/'; name = parent(name)) {
+    for (let name = key, counts = true; name !== '/'; name = parent(name)) {
       const dir = this.dirs.get(parent(name));
-      if (dir && !dir.fixed) changeEntry(dir, name, event);
+      const listed = !!this.hidden || !isHidden(name);
+      if (listed && dir && !dir.fixed) changeEntry(dir, name, event, counts);
+      counts = listed;
     }
     if (!this.whole) this.applyToRoots(event);
   }
@@ -286,20 +320,22 @@ export class Tree {
 }
 
 // changeEntry applies an event to the entry of its key, or of a directory above the key. Directories
-// come to be with what is in them, without an event of their own.
-/** @param {Dir} dir @param {string} name @param {Change} event */
-function changeEntry({ nodes, next, index = 0 }, name, event) {
+// come to be with what is in them, without an event of their own. counts is false if the key is, or
+// lies in, a hidden child of the entry.
+/** @param {Dir} dir @param {string} name @param {Change} event @param {boolean} counts */
+function changeEntry({ nodes, next, index = 0 }, name, event, counts) {
   const { key, dir, modifiedIndex: revision } = event.node;
   const old = nodes.find((node) => node.key === name);
   if (revision <= (old?.revision ?? index)) return;
   const added = removed(event) ? -1 : Number(!event.prevNode);
   if (!old) {
     const at = nodes.findIndex((node) => node.key > name);
-    const entry = { key: name, dir: dir || name !== key, count: Number(name !== key), revision };
+    const entry = { key: name, dir: dir || name !== key, count: Number(name !== key && counts), revision };
     if (added > 0 && (at >= 0 || !next)) nodes.splice(at < 0 ? nodes.length : at, 0, entry);
     return;
   }
   old.revision = revision;
+  if (!counts) return;
   if (name === key && added < 0) nodes.splice(nodes.indexOf(old), 1);
   else if (name === key) Object.assign(old, { dir, count: old.dir ? old.count : 0 });
   else if (name === parent(key) && old.count !== undefined) old.count += added;

@@ -1,4 +1,5 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
+import { visibleName } from './escapes.js';
 
 const rowHeight = matchMedia('(pointer: coarse)').matches ? 40 : 28; // as in style.css
 const minHeight = 800; // px that are filled with rows, so most screens need no second render
@@ -112,7 +113,7 @@ function Row({ names, row, i, active, unsaved, shared, selected, act }) {
       aria-expanded=${node.dir ? !!row.open : undefined} aria-posinset=${row.position} aria-setsize=${row.size}
       title=${names.title(node.key)} style=${place} onClick=${act}>
       <span class="mark" aria-hidden="true">${node.dir && (row.open ? '▾' : '▸')}</span>
-      <bdi>${node.root ? names.title(node.key) : names.base(node.key)}</bdi>
+      <bdi>${node.root ? names.title(node.key) : visibleName(names.base(node.key))}</bdi>
       ${unsaved && html` <span role="img" aria-label="not saved" title="Not saved yet">●</span>`}
       ${node.dir && row.count !== undefined && html`<span class="count">${' ' + row.count}</span>`}
       ${shared && html` <span class="tag">shared</span>`}

@@ -3,18 +3,21 @@
 package browser
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"testing"
 
 	"pando/test/harness/cluster"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
+// TestUndo: an undo of five keys is one transaction, and a larger undo has to write each key by itself.
 func TestUndo(t *testing.T) {
 	t.Parallel()
-	s, _ := start(t)
+	s, _ := start(t, "--max-txn-ops=5")
 	walk(t, "undo.js", s.Endpoint)
 }
 
@@ -56,4 +59,17 @@ func TestWhoDidIt(t *testing.T) {
 	askAs(t, "bob", "b", "PUT", leader.Endpoint+"/v2/keys/app/x", http.StatusUnauthorized)
 	askAs(t, eve, "e", "DELETE", leader.Endpoint+"/v2/keys/app/x", http.StatusOK)
 	walk(t, "whodid.js", leader.Endpoint, eve, silent.Name)
+}
+
+// BenchmarkUndo compares the page's undo of 5,000 keys with that of the command line.
+func BenchmarkUndo(b *testing.B) {
+	s, c := start(b)
+	putMany(b, c, 5000)
+	for b.Loop() {
+		var seconds struct{ Command, Preview, Writes float64 }
+		must.Succeed(b, json.Unmarshal(walk(b, "undospeed.js", s.Endpoint, server.Build(b)), &seconds))
+		b.ReportMetric(seconds.Command, "s-command")
+		b.ReportMetric(seconds.Preview, "s-preview")
+		b.ReportMetric(seconds.Writes, "s-writes")
+	}
 }

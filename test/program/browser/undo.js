@@ -122,13 +122,13 @@ async function longHistory({ url, rows, click, sees, open }) {
   for (let i = 100; i < 220; i++) await put(url, '/long/' + i, { value: '1' });
   await remove(url, '/long');
   await open('/long');
-  await sees('21 older changes are not shown.');
+  await sees('Older changes are not shown.');
   await click('Show more');
   await rows.nth(120).waitFor();
 }
 
-// The page writes four keys at a time. A slow browser draws the page after each four, and one wait
-// covers a whole undo. So this directory is small, and has a short history.
+// Without transactions, the page writes four keys at a time. A slow browser draws the page after each
+// four, and one wait covers a whole undo. So this directory is small, and has a short history.
 /** @param {User} user */
 async function stops({ page, url, dialog, click, sees, open, undo, confirm }) {
   for (let i = 100; i < 121; i++) await put(url, '/many/' + i, { value: '1' });

@@ -50,12 +50,13 @@ journey({}, async (page, url) => {
   // A copy goes only where he may write.
   await page.goto(`${url}/ui/#v3=/shared/*`);
   await page.getByRole('button', { name: 'Copy' }).click();
-  for (const [to, answer] of [['/app', 'permission denied'], ['/app/own', '1 key was written']]) {
+  for (const [to, answer] of [['/app', 'You may not change /app/z.'], ['/app/own', 'Write 1 key']]) {
     await dialog.getByLabel('To', { exact: true }).fill(to);
     await page.keyboard.press('Enter');
-    await dialog.getByRole('button', { name: 'Write 1 key' }).click();
     await page.getByText(answer).waitFor();
   }
+  await dialog.getByRole('button', { name: 'Write 1 key' }).click();
+  await page.getByText('1 key was written').waitFor();
 
   // Both directories are watched, and nothing is kept for the next who opens the page.
   await ask3(url, 'kv/put', { key: btoa('/shared/new') }, token);

@@ -122,6 +122,7 @@ export async function sessionOf(api, login = api.session.login) {
   else if (!grants.length) note = `${user} has no role that may read keys. Ask root for one.`;
   return {
     known: true, typed: false, login, user, grants, manages, barred, note, restricted: enabled && !isRoot,
+    readOnly: enabled && !roles.some((role) => role.write.length),
     roots: barred && api.version === 'v3' ? [] : roots, // v3 cannot list the top without all below it
   };
 }

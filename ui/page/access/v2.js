@@ -1,6 +1,6 @@
 // The users and roles of the v2 API. v3.js has functions of the same names.
-import { permits, request, session } from '../api.js';
-import { fromText, inside, top } from '../names.js';
+import { request } from '../api.js';
+import { fromText, hasDots, inside, top } from '../names.js';
 
 /** @typedef {{role: string, permissions: {kv: Record<'read' | 'write', string[] | null>}}} StoredRole */
 
@@ -44,18 +44,11 @@ export async function users() {
   return all.map(({ user, roles = [] }) => ({ name: user, roles: roles.map(({ role }) => role) }));
 }
 
-// mayWrite reads the roles again, because they may have changed since the sign-in.
-/** @type {Required<Access>['mayWrite']} */
-export async function mayWrite(key) {
-  const { enabled, roles } = await caller(session.login);
-  return !enabled || roles.some((role) => permits(role.write, key));
-}
-
 // rootFor returns the entry of the tree for a grant, or null if the tree cannot show it.
 /** @type {Access['rootFor']} */
 export function rootFor({ key, prefix }) {
   const path = fromText(key);
-  if (/\/\.\.?(\/|$)/.test(path)) return null; // a browser would resolve the dots
+  if (hasDots(path)) return null;
   if (prefix && (!key || key === inside(path))) return { key: path, kind: 'dir' };
   return key === path && key !== top ? { key, kind: prefix ? 'stem' : 'key' } : null;
 }

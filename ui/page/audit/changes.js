@@ -1,5 +1,6 @@
 // The history of a key or a directory, and the way from there to an undo.
 import { html, useLayoutEffect, useState } from 'preact';
+import { Dialog, useOutcome } from '../dialogs.js';
 import { editingOf, toEditor } from '../editing.js';
 import { visible } from '../escapes.js';
 import { listen } from '../live.js';
@@ -38,7 +39,8 @@ function useHistory({ api, name, kind, saves }) {
         setFound({ name, ...answer });
       }
     })();
-    const stop = listen(({ node }) => {
+    const stop = listen(({ action, node }) => {
+      if (action === 'resumed') return;
       const changed = scopeOf(api, node.key);
       if (!node.key || covers(api, shown, changed) || covers(api, changed, shown)) setLatest(node.modifiedIndex || Infinity);
     });
@@ -53,14 +55,27 @@ function useHistory({ api, name, kind, saves }) {
   return { answer: found?.name === name ? found : null, newer, last: asked.last, ask };
 }
 
+/** @param {Api} api @param {string} name @param {string} text */
+function putInEditor(api, name, text) {
+  const edit = editingOf(api, name);
+  if (!edit.allowed || typeof edit.node?.text !== 'string') return edit.set({ note: 'This key cannot be edited here.' });
+  edit.set({ draft: toEditor(text).shown, note: 'This is an earlier value. Save it if it is right.' });
+  document.querySelector('textarea')?.focus();
+}
+
 // Changes outlives a change of name, so that an undo goes on when its key turns into a directory.
 /** @param {Props} props */
 export function Changes(props) {
   const { api, name, kind, canWrite } = props;
   const { answer, newer, last, ask } = useHistory(props);
   const [dialog, setDialog] = useState(/** @type {Target | 'time' | null} */ (null));
-  const [outcome, setOutcome] = useState(/** @type {Outcome | null} */ (null));
-  useLayoutEffect(() => setOutcome(null), [name]);
+  /** @type {Kept<Outcome>} */
+  const [outcome, setOutcome] = useOutcome('Undo');
+  const [earlier, setEarlier] = useState(/** @type {string | null} */ (null)); // the value that is to replace unsaved text
+  useLayoutEffect(() => {
+    setOutcome(null);
+    setEarlier(null);
+  }, [name]);
   const shown = scopeOf(api, name);
   const close = () => setDialog(null);
   /** @param {Outcome} result */
@@ -75,14 +90,9 @@ export function Changes(props) {
     when: `before ${api.word} ${line.index}` + (line.time && ` (${new Date(line.time).toLocaleString()})`),
   });
   /** @param {string} text */
-  function use(text) {
-    const edit = editingOf(api, name);
-    if (!edit.allowed || typeof edit.node?.text !== 'string') return edit.set({ note: 'This key cannot be edited here.' });
-    edit.set({ draft: toEditor(text).shown, note: 'This is an earlier value. Save it if it is right.' });
-    document.querySelector('textarea')?.focus();
-  }
+  const use = (text) => (editingOf(api, name).dirty ? setEarlier(text) : putInEditor(api, name, text));
   const { records, versions, gaps, omitted = 0, older, wrong, error } = answer ?? {};
-  const mayUndo = canWrite && !error?.denied && error?.status !== 404;
+  const mayUndo = canWrite && !api.session.readOnly && error?.status !== 404;
   return html`
     <p role="status" class=${outcome?.complete === false ? 'bad' : ''}>${outcome?.text ?? (!answer && 'Asking the members…')}</p>
     ${answer && html`<div class="buttons">
@@ -96,8 +106,13 @@ export function Changes(props) {
     ${!!records?.length && html`<${Lines} key=${name} api=${api} lines=${records} shown=${shown} versions=${versions}
       undo=${mayUndo && undo} use=${canWrite && kind === 'key' && use} />`}
     ${wrong && html`<p class="dim">Older values may be missing. ${visible(wrong)}</p>`}
-    ${(omitted > 0 || older) && html`<p>${older ? 'Older' : `${omitted} older`} ${omitted === 1 ? 'change is' : 'changes are'} not shown.${' '}
+    ${(omitted > 0 || older) && html`<p>Older changes are not shown.${' '}
       ${last < many ? html`<button onClick=${() => ask(many)}>Show more</button>` : older ? 'pando get --at reads them.' : 'pando history lists all.'}</p>`}
+    ${earlier !== null && html`
+      <${Dialog} title="Replace your unsaved text?" action="Replace" close=${() => setEarlier(null)}
+        submit=${() => putInEditor(api, name, earlier)} done=${() => setEarlier(null)}>
+        <p>The earlier value takes the place of the text in the editor.</p>
+      <//>`}
     ${dialog === 'time' && html`<${AskTime} api=${api} scope=${shown} close=${close} chosen=${setDialog} />`}
     ${dialog && dialog !== 'time' && html`<${Undo} api=${api} ...${dialog} close=${close} report=${report} />`}`;
 }

@@ -1,8 +1,8 @@
 // The dialogs of an undo, for both APIs.
 import { html, useLayoutEffect, useState } from 'preact';
-import { now } from '../api.js';
+import { now, unwritable } from '../api.js';
 import { Dialog } from '../dialogs.js';
-import { visible } from '../escapes.js';
+import { readable, toText, visible } from '../escapes.js';
 import { isAbort } from '../outcome.js';
 import { TooLarge } from './limits.js';
 import { moment } from './past.js';
@@ -16,6 +16,15 @@ import { commandFor, scopeOf, titleOf } from './scopes.js';
  * @typedef {{text: string, complete: boolean, back: Target | null}} Outcome back undoes the undo
  */
 
+// checkRights throws if the user may not make all steps.
+/** @param {Api} api @param {Step[]} steps */
+async function checkRights(api, steps) {
+  const keys = steps.map(({ key, then, now }) => (
+    api.version === 'v2' ? (toText(key) ?? key) + ((then ?? now)?.dir ? '/' : '') : key));
+  const barred = await unwritable(api, keys);
+  if (barred) throw new Error(`You may not change ${readable(steps[keys.indexOf(barred)].key)}.`);
+}
+
 // usePlan compares a scope before an index or revision with how it is now.
 /** @param {Api} api @param {Scope} scope @param {number} before */
 function usePlan(api, scope, before) {
@@ -25,6 +34,7 @@ function usePlan(api, scope, before) {
     api.loadUndo()
       .then((undo) => undo.read(scope, before - 1, abort.signal))
       .then(({ then, now }) => ({ plan: { ...planOf(then, now), index: now.index, lacksHidden: now.lacksHidden } }))
+      .then((found) => checkRights(api, found.plan.steps).then(() => found))
       .catch((error) => ({ error }))
       .then((result) => abort.signal.aborted || setFound({ scope, ...result }));
     return () => {
@@ -66,7 +76,6 @@ export function Undo({ api, scopes, before, when, close, report }) {
     const stopped = failure ? `Stopped${isAbort(failure) ? '' : ': ' + visible(failure.message)}. ` : '';
     const back = made || unknown ? { scopes: [scope], before: plan.index + 1, when: 'before the undo' } : null;
     report({ text: stopped + outcomeOf(made, count, stale, unknown), complete: made === count, back });
-    if (failure && signal.aborted) throw failure; // the view that shows the report may be gone
   }
 
   const writing = progress >= 0;

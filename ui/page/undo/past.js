@@ -1,10 +1,12 @@
 // What the page asks of /v2/past, for the undo of both APIs. Keys are bytes (see ../escapes.js).
 import { flatten } from '../answers.js';
-import { codes, isAbsent, withHidden } from '../api.js';
-import { forURL, toBytes } from '../escapes.js';
+import { asDir, codes, isAbsent, urlOf, withHidden } from '../api.js';
+import { toBytes } from '../escapes.js';
+import { hasDots } from '../names.js';
 import { checkSize } from './limits.js';
 
 /** @typedef {{index: number, expiresAbove?: boolean, shares?: string[], timed?: string[]}} Facts */
+/** @typedef {{node?: KeyNode, past: Facts, errorCode?: number, cause?: string}} Answer */
 
 /** @param {string} why */
 export const tooLongAgo = (why) => Object.assign(new Error(`No state that old is kept: ${why}.`), { code: codes.historyCleared });
@@ -53,7 +55,7 @@ export const above = (key) => [...key.matchAll(/(?!^)\//g)].map((slash) => key.s
 export function pathInV2({ key, prefix }) {
   const path = prefix ? key.replace(/\/[^/]*$/, '') || '/' : key;
   // What is no clean path cannot be shared.
-  if (!path.startsWith('/') || /\/\.\.?(\/|$)|\/\/|.\/$/s.test(path)) return '';
+  if (!path.startsWith('/') || hasDots(path) || /\/\/|.\/$/s.test(path)) return '';
   return path;
 }
 
@@ -62,9 +64,9 @@ export function pathInV2({ key, prefix }) {
 export const shares = (state, key) => state.shares.some((dir) => key.startsWith(dir + '/'));
 
 // nodeAt reads a key of the v2 API in the past. The answer has no node if the key was missing.
-/** @type {(request: Api['request'], key: string, query: string, signal?: AbortSignal) => Promise<{node?: KeyNode, past: Facts}>} */
-export function nodeAt(request, key, query, signal) {
-  return request(`/v2/past/keys${forURL(key)}?encoding=base64&${query}`, { signal }).then(boundedJSON, (error) => {
+/** @type {(request: Api['request'], key: string, query: Query, signal?: AbortSignal) => Promise<Answer>} */
+export async function nodeAt(request, key, query, signal) {
+  return request(urlOf(key, { encoding: 'base64', ...query }, '/v2/past/keys'), { signal }).then(boundedJSON, (error) => {
     if (isAbsent(error)) return error.body;
     throw explained(error);
   });
@@ -72,12 +74,12 @@ export function nodeAt(request, key, query, signal) {
 
 // treeAt reads a key of the v2 API and all below it. query says when.
 /**
- * @param {Pick<Api, 'request' | 'session'>} api @param {string} key @param {string} query @param {AbortSignal} signal
+ * @param {Pick<Api, 'request' | 'session'>} api @param {string} key @param {Query} query @param {AbortSignal} signal
  * @returns {Promise<Snapshot>}
  */
 export async function treeAt({ request, session }, key, query, signal) {
   const { answer: { node, past }, lacksHidden } = await withHidden((hidden) => (
-    nodeAt(request, key, `recursive=true&hidden=${hidden}&${query}`, signal)), session);
+    nodeAt(request, asDir(key, session), { recursive: true, hidden, ...query }, signal)), session);
   const nodes = (node ? flatten(node) : [])
     .map((one) => ({ ...one, key: toBytes(one.key ?? '/', one.key64), nodes: undefined }))
     .filter((one) => one.key !== '/');

@@ -1,10 +1,12 @@
 // Undo for the v2 API. v3.js has functions of the same names.
-import { codes, request, session, written } from '../api.js';
+import { asDir, codes, request, session, urlOf, written } from '../api.js';
 import { forURL, toBytes } from '../escapes.js';
 import { checkSize } from './limits.js';
 import { nodeAt, treeAt } from './past.js';
 
 const atOnce = 4; // requests: a browser allows six connections, and the page's watch has one
+const batchSize = 128; // steps in one transaction: the default of --max-txn-ops
+const batchBytes = 1 << 20; // of their values
 
 // conflicts are the refusals that mean that a key is not as the preview found it. The numbers are
 // "not a file", "not a directory" and "directory not empty".
@@ -13,9 +15,9 @@ const conflicts = [codes.notFound, codes.compareFailed, codes.exists, 102, 104, 
 // read returns the keys of a scope at an index, and now.
 /** @type {Undo['read']} */
 export async function read({ key }, index, signal) {
-  const then = await treeAt({ request, session }, key, `index=${index}`, signal);
+  const then = await treeAt({ request, session }, key, { index }, signal);
   checkSize({ keys: then.nodes.filter((node) => !node.dir).length });
-  const now = await treeAt({ request, session }, key, 'quorum=true', signal);
+  const now = await treeAt({ request, session }, key, { quorum: true }, signal);
   checkSize({ keys: now.nodes.filter((node) => !node.dir).length });
   if (then.lacksHidden !== now.lacksHidden) throw new Error('Your rights have just changed. Try again.');
   return { then, now };
@@ -24,7 +26,7 @@ export async function read({ key }, index, signal) {
 // keyAt returns one key at an index, or now for Infinity; null if it was missing.
 /** @type {Undo['keyAt']} */
 export async function keyAt(key, index, signal) {
-  return (await nodeAt(request, key, 'limit=1' + (index < Infinity ? `&index=${index}` : ''), signal)).node ?? null;
+  return (await nodeAt(request, key, { limit: 1, index: index < Infinity ? index : undefined }, signal)).node ?? null;
 }
 
 /** @param {KeyNode} node */
@@ -41,23 +43,25 @@ function put(url, body, signal) {
 // removeDirectory removes an empty directory. The API has no condition for that and would take a
 // key of the same name too. So it looks first, and puts back a key that has come in between,
 // even after the signal has ended.
-/** @param {string} url @param {KeyNode} seen @param {AbortSignal} signal */
-async function removeDirectory(url, seen, signal) {
-  const { node } = await (await request(`${url}?quorum=true&values=false&limit=1`)).json();
+/** @param {string} key @param {KeyNode} seen @param {AbortSignal} signal */
+async function removeDirectory(key, seen, signal) {
+  const { node } = await (await request(urlOf(key, { quorum: true, values: false, limit: 1 }))).json();
   if (!node.dir || node.modifiedIndex !== seen.modifiedIndex) return false;
-  const { prevNode } = await written(`${url}?dir=true`, { method: 'DELETE' }, signal);
+  const { prevNode } = await written(urlOf(key, { dir: true }), { method: 'DELETE' }, signal);
   if (prevNode.dir) return true;
-  await put(`${url}?prevExist=false`, formOf(prevNode) + (prevNode.ttl ? `&ttl=${prevNode.ttl}` : ''), null);
+  await put(urlOf(key, { prevExist: false }), formOf(prevNode) + (prevNode.ttl ? `&ttl=${prevNode.ttl}` : ''), null);
   return false;
 }
+
+/** @param {KeyNode} [now] */
+const conditionOf = (now) => (now ? { prevIndex: now.modifiedIndex } : { prevExist: false });
 
 // take makes a step, unless its key has changed since the preview.
 /** @param {Step} step @param {AbortSignal} signal */
 async function take({ key, then, now }, signal) {
-  const url = '/v2/keys' + forURL(key);
-  const conditional = url + (now ? `?prevIndex=${now.modifiedIndex}` : '?prevExist=false');
+  const conditional = urlOf(then?.dir ? asDir(key) : key, conditionOf(now));
   try {
-    if (now?.dir) return await removeDirectory(url, now, signal);
+    if (now?.dir) return await removeDirectory(asDir(key), now, signal);
     if (!then) await written(conditional, { method: 'DELETE' }, signal);
     else await put(conditional, formOf(then), signal);
     return true;
@@ -74,16 +78,50 @@ function independent(steps) {
   return other < 0 ? steps : steps.slice(0, Math.max(1, other));
 }
 
-// apply makes steps in their order, and yields a few at a time. done is false for a step whose key
-// has changed since the preview.
+// takeAll makes steps in one transaction. It returns false if the server has refused that, and so has
+// written nothing: a key has changed, the server has lower limits, or a member runs etcd.
+/** @param {Step[]} steps @param {AbortSignal} signal */
+function takeAll(steps, signal) {
+  const ops = steps.map(({ key, then, now }) => {
+    if (!then) return { method: 'DELETE', key64: btoa(key), ...conditionOf(now) };
+    const content = then.dir ? { dir: true } : { value64: btoa(toBytes(then.value ?? '', then.value64)) };
+    return { method: 'PUT', key64: btoa(key), ...content, ...conditionOf(now) };
+  });
+  return written('/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) }, signal)
+    .then(() => true, (error) => (error.certain ? false : Promise.reject(error)));
+}
+
+// takeEach makes independent steps a few at a time, each with a request of its own.
+/** @type {Undo['apply']} */
+async function* takeEach(steps, signal) {
+  for (let at = 0; at < steps.length; at += atOnce) {
+    const some = steps.slice(at, at + atOnce);
+    const results = await Promise.allSettled(some.map((step) => take(step, signal)));
+    const errors = results.flatMap((r) => (r.status === 'rejected' ? [r.reason] : []));
+    yield results.flatMap((r, i) => (r.status === 'fulfilled' ? [{ step: some[i], done: r.value }] : []));
+    if (errors.length) throw errors.find((error) => error.unknown) ?? errors[0];
+  }
+}
+
+// apply makes steps in their order, and yields some at a time. done is false for a step whose key
+// has changed since the preview. A request costs a browser far more than the server, so many steps
+// share a transaction.
 /** @type {Undo['apply']} */
 export async function* apply(steps, signal) {
   for (let at = 0; at < steps.length;) {
-    const batch = independent(steps.slice(at, at + atOnce));
-    const results = await Promise.allSettled(batch.map((step) => take(step, signal)));
-    const errors = results.flatMap((r) => (r.status === 'rejected' ? [r.reason] : []));
-    yield results.flatMap((r, i) => (r.status === 'fulfilled' ? [{ step: batch[i], done: r.value }] : []));
-    if (errors.length) throw errors.find((error) => error.unknown) ?? errors[0];
+    const batch = fitting(independent(steps.slice(at, at + batchSize)));
+    if (batch.length > atOnce && await takeAll(batch, signal)) yield batch.map((step) => ({ step, done: true }));
+    else yield* takeEach(batch, signal);
     at += batch.length;
   }
+}
+
+// fitting returns the first steps up to batchBytes, and at least one.
+/** @param {Step[]} steps */
+function fitting(steps) {
+  let size = 0;
+  return steps.filter(({ then }, i) => {
+    size += (then?.value ?? then?.value64 ?? '').length;
+    return i === 0 || size <= batchBytes;
+  });
 }

@@ -30,9 +30,9 @@ export async function keyAt(key, revision, signal) {
 
 // withTTLs adds the TTLs that shared keys have in v2, which v3 does not show. A hidden key counts as
 // having one if the user may not look.
-/** @type {(keys: Snapshot, path: string, query: string, signal: AbortSignal) => Promise<Snapshot>} */
+/** @type {(keys: Snapshot, path: string, query: Query, signal: AbortSignal) => Promise<Snapshot>} */
 async function withTTLs(keys, path, query, signal) {
-  const tree = await treeAt({ request, session }, path, query + '&values=false', signal);
+  const tree = await treeAt({ request, session }, path, { ...query, values: false }, signal);
   /** @param {string} key */
   const mayExpire = (key) => tree.expires(key) || !!tree.lacksHidden && key.includes('/_', path.length - 1);
   return { ...keys, shares: tree.shares, expires: (key) => keys.expires(key) || shares(tree, key) && mayExpire(key) };
@@ -46,11 +46,11 @@ export async function read(scope, revision, signal) {
   if (!path) return { then, now };
   const { shared, everShared } = await moment(request, 'dir=' + forURL(path));
   if (!shared) { // it may have been then, but most keys never were: v2 may be off, or too large to read
-    return { then: everShared ? await withTTLs(then, path, `revision=${revision}`, signal).catch(() => then) : then, now };
+    return { then: everShared ? await withTTLs(then, path, { revision }, signal).catch(() => then) : then, now };
   }
   return {
-    then: await withTTLs(then, path, `revision=${revision}`, signal),
-    now: await withTTLs(now, path, 'quorum=true', signal),
+    then: await withTTLs(then, path, { revision }, signal),
+    now: await withTTLs(now, path, { quorum: true }, signal),
   };
 }
 

@@ -297,12 +297,11 @@ function eventOf({ type, kv }) {
 const rangeOf = (name) => (
   isDir(name) ? { key: btoa(prefixOf(name) || '\0'), range_end: btoa(end(prefixOf(name))) } : { key: btoa(name) });
 
-// watch yields each change from a revision on, and calls begun() when the server has taken the request. index is set where the watch
-// can go on after it was broken off. With several directories it cannot, for one may be ahead of another.
+// watch yields each change from a revision on, and calls begun when the server has taken the request.
+// With several directories it does not tell how far it has come, because one may be ahead of another.
 /** @type {Api['watch']} */
-export async function* watch({ tree, resumed, signal, begun }) {
+export async function* watch({ tree, signal, begun }) {
   const alone = tree.roots.length === 1;
-  if (!alone && resumed) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);
   const body = tree.roots.map(({ key }) => JSON.stringify({
     create_request: { ...rangeOf(key), start_revision: tree.index + 1, progress_notify: true },
   })).join('');
@@ -311,7 +310,7 @@ export async function* watch({ tree, resumed, signal, begun }) {
     if (error) throw refusal(error.http_code, error);
     if (result.compact_revision) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);
     if (result.canceled) throw refusal(403, { message: result.cancel_reason });
-    if (result.created) begun();
+    if (result.created) begun(result.header.cluster_id, Number(result.header.revision));
     const events = (result.events ?? []).map(eventOf);
     yield* events;
     if (alone && !result.created) yield { index: events.at(-1)?.node.modifiedIndex ?? Number(result.header.revision) };

@@ -45,7 +45,7 @@ export async function exportOf(dir) {
 }
 
 /** @type {Rename} */
-export const directory = (text) => dirOf(fromText(text).replace(/\/?$/, '/'));
+export const directory = (key) => dirOf(key.replace(/\/?$/, '/'));
 
 /** @param {KeyValue} kv */
 function itemOf(kv) {
@@ -95,7 +95,7 @@ export function fromFile(json, dir) {
   const common = commonDirectory(items);
   if (common.startsWith(to)) return moved(items, to, to);
   let exported = json.prefix === undefined ? common : atob(json.prefix);
-  if (own?.key) exported = prefixOf(directory(own.key));
+  if (own?.key) exported = prefixOf(directory(fromText(own.key)));
   return moved(items, common.startsWith(exported) ? exported : common, to);
 }
 

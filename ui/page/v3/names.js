@@ -2,6 +2,7 @@
 // server sorts keys. Keys have no directories; the page makes one of all keys that begin alike up to a "/". The name of a
 // directory is that beginning with a character behind it that no byte can be.
 import { control } from '../api.js';
+import { readable, toBytes } from '../escapes.js';
 import { unescape } from '../names.js';
 
 const all = '\u0100';
@@ -43,27 +44,27 @@ export function textOf(bytes) {
   }
 }
 
-/** @type {(key: string, odd: RegExp, mark: string) => string} */
-const escape = (key, odd, mark) => key.replace(odd, (c) => mark + c.charCodeAt(0).toString(16).padStart(2, '0'));
 /** @type {Rename} */
-const readable = (key) => textOf(bytesOf(key)) ?? escape(key, /[^ -~]/g, '\\x');
+export const asBytes = (name) => (isDir(name) ? prefixOf(name) : name);
+/** @type {Rename} */
+export const fromBytes = (bytes) => bytes;
+
+/** @type {Rename} */
+const escape = (key) => key.replace(/[^\w./:@~-]/g, (c) => '%' + c.charCodeAt(0).toString(16).padStart(2, '0'));
 
 // A prefix that ends within a name gets a star: /app* has /apple too.
 /** @type {Rename} */
 const starOf = (name) => (isDir(name) && /[^/]$/.test(prefixOf(name)) ? '*' : '');
 /** @type {Rename} */
-export const title = (name) => readable(isDir(name) ? prefixOf(name) : name) + starOf(name);
+export const title = (name) => readable(asBytes(name)) + starOf(name);
 /** @type {Rename} */
-export const base = (name) => readable((isDir(name) ? prefixOf(name) : name).slice(above(name).length)) || '(no name)';
+export const base = (name) => readable(asBytes(name).slice(above(name).length)) || '(no name)';
 
 // An address has every unusual byte as %xx. That of a directory ends with a star.
 /** @type {Rename} */
-export const link = (name) => `#v3=${escape(isDir(name) ? prefixOf(name) : name, /[^\w./:@~-]/g, '%')}${isDir(name) ? '*' : ''}`;
+export const link = (name) => `#v3=${escape(asBytes(name))}${isDir(name) ? '*' : ''}`;
 /** @type {Names['searchLink']} */
 export const searchLink = (text, values) => `#v3-${values ? 'values' : 'search'}=${encodeURIComponent(text)}`;
-
-/** @type {Rename} */
-const fromUTF8 = (text) => Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join('');
 
 /** @type {Names['place']} */
 export function place(hash) {
@@ -72,16 +73,16 @@ export function place(hash) {
   if (!hash.startsWith('#v3=')) return {};
   const star = hash.endsWith('*');
   const text = hash.slice(4, star ? -1 : undefined);
-  const key = fromUTF8(text).replace(/%([0-9a-f]{2})/gi, (_, code) => String.fromCharCode(parseInt(code, 16)));
+  const key = toBytes(text).replace(/%([0-9a-f]{2})/gi, (_, code) => String.fromCharCode(parseInt(code, 16)));
   return key || star ? { key: star ? dirOf(key) : key } : {};
 }
 
 /** @type {Names['isPath']} */
 export const isPath = (text) => text.includes('/');
 /** @type {Rename} */
-export const fromText = (text) => fromUTF8(text);
+export const fromText = (text) => toBytes(text);
 /** @type {Rename} */
-export const ofShare = (path) => dirOf(fromUTF8(path + '/'));
+export const ofShare = (path) => dirOf(toBytes(path + '/'));
 /** @type {Rename} */
 export const inside = (dir) => dir;
 /** @type {Names['isBelow']} */
@@ -94,7 +95,7 @@ export const endsWith = (key, ended) => key === ended;
 /** @type {Names['crumbs']} */
 export function crumbs(name) {
   const parts = [{ text: 'all keys: ', key: top }];
-  const key = isDir(name) ? prefixOf(name) : name;
+  const key = asBytes(name);
   for (let from = 0, to; from < key.length; from = to) {
     to = key.indexOf('/', from) + 1 || key.length;
     const part = to < key.length ? dirOf(key.slice(0, to)) : name;

@@ -1,5 +1,5 @@
 // The laws that hold at every step: a write acts once, on the key that was shown; nothing of the last
-// user shows; typed text is never lost. Each value is unique, and has the form <directory-author-number>.
+// user shows; typed text is never lost; a copy that is cut short says so. Each value is unique, and has the form <directory-author-number>.
 const { mayRead, select, shown, textOf } = require('./screen.js');
 
 /**
@@ -10,6 +10,7 @@ const { mayRead, select, shown, textOf } = require('./screen.js');
 class Laws {
   fault = '';
   writes = 0;
+  owesReport = false; // the browser's Back has ended a copy
   /** @type {(Order & {user: string, dialog?: Element, written: Set<string>}) | undefined} */ order;
   /** @type {Draft[]} */ drafts = [];
   /** @type {Set<string | undefined>} */ secrets = new Set(); // texts that were typed, and never stored
@@ -48,7 +49,10 @@ class Laws {
   }
 
   /** @param {string} url @param {RequestInit} options @param {import('./line.js').Write} write @param {string} success */
-  answered(url, { body }, { value }, success) {
+  answered(url, { body }, { keys, value }, success) {
+    if (!success && url.endsWith('v2/txn')) { // an undo makes the steps of a refused transaction one by one
+      for (const key of keys) this.order?.written.delete(`${key} ${value}`);
+    }
     if (!success) return;
     if (url.endsWith('authenticate')) this.tokens.set(JSON.parse(success).token, JSON.parse(String(body)).name);
     if (url.includes('/v3/') && !success.includes('"succeeded":true')) return;

@@ -14,13 +14,17 @@ function writeIn(url, { method, body = '', headers }) {
   const sender = new Headers(headers).get('Authorization') ?? '';
   if (method === 'PUT' || method === 'DELETE') {
     const key = decodeURIComponent(url.replace(/^.*?\/keys|\?.*/g, ''));
-    return { sender, keys: [key], value: new URLSearchParams(text).get('value') ?? method };
+    return { sender, keys: [key.replace(/(.)\/$/, '$1')], value: new URLSearchParams(text).get('value') ?? method };
   }
-  const v2 = url.endsWith('v2/txn');
-  const decode = v2 ? String : atob;
-  const keys = text.matchAll(v2 ? /"key":"(.*?)"/g : /"request_(?:put|delete_range)":\{"key":"(.*?)"/g);
+  if (url.endsWith('v2/txn')) {
+    /** @type {{key: string, key64?: string, value?: string, method: string}[]} */
+    const ops = JSON.parse(text).ops;
+    const value = ops.find((op) => op.value)?.value ?? ops[0].method;
+    return { sender, keys: ops.map(({ key, key64 }) => (key64 ? atob(key64) : key)), value };
+  }
+  const keys = text.matchAll(/"request_(?:put|delete_range)":\{"key":"(.*?)"/g);
   const value = /"value":"(.*?)"/.exec(text)?.[1];
-  return { sender, keys: [...keys].map((found) => decode(found[1])), value: value && decode(value) };
+  return { sender, keys: [...keys].map((found) => atob(found[1])), value: value && atob(value) };
 }
 
 // Line replaces fetch. While it is bad, it delays, reorders and loses requests and responses.
