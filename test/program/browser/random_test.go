@@ -5,8 +5,6 @@ package browser
 import (
 	"cmp"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"strconv"
 	"testing"
@@ -14,7 +12,6 @@ import (
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
-	"pando/test/harness/server"
 )
 
 // walksPerBrowser keeps a script within journeyTime on a busy machine.
@@ -35,20 +32,6 @@ func TestRandomWalks(t *testing.T) {
 }
 
 func walkAtRandom(t *testing.T, seed, walks int) {
-	options := server.Options{
-		Dir: t.TempDir() + "/data", Client: server.FreeAddr(t), Peer: server.FreeAddr(t),
-		Args: []string{"--bcrypt-cost=4"},
-	}
-	s := server.Start(t, options)
-	put3(t, s.Endpoint, 0, "/a/x", "")
-	enablePasswords(t, s.Endpoint)
-	control := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/stop" {
-			s.Kill()
-		} else if !s.Running() {
-			s = server.Start(t, options)
-		}
-	}))
-	defer control.Close()
-	t.Logf("%s", walk(t, "random/main.js", s.Endpoint, control.URL, fmt.Sprint(seed), fmt.Sprint(walks)))
+	endpoint, control := startControlled(t, "--bcrypt-cost=4")
+	t.Logf("%s", walk(t, "random/main.js", endpoint, control, fmt.Sprint(seed), fmt.Sprint(walks)))
 }

@@ -1,12 +1,11 @@
 // Random walks through the page, all in one tab. The arguments are the server's URL, a URL of the test
-// with the paths /stop and /start, the first seed, and the number of walks.
+// with the paths /stop, /start and /empty, the first seed, and the number of walks.
 //
 // The other files of this folder run inside the page, which spares a round trip for each click. They
 // are sent there as text, so each of them has to export all that it defines.
 const fs = require('node:fs');
-const { asRoot } = require('../admin.js');
-const { ask3, launch, openWindow } = require('../page.js');
-const { rights } = require('./member.js');
+const { launch, openWindow } = require('../page.js');
+const { Member } = require('./member.js');
 
 const inPage = ['clock', 'line', 'member', 'screen', 'laws', 'settled', 'walker']
   .flatMap((file) => Object.entries(require(`./${file}.js`)))
@@ -14,27 +13,9 @@ const inPage = ['clock', 'line', 'member', 'screen', 'laws', 'settled', 'walker'
 
 const modules = fs.readdirSync('../../../ui/page', { recursive: true, encoding: 'utf8' }).filter((name) => /^(?!vendor).*\.js$/.test(name));
 
-/** @param {string} url */
-async function addUsers(url) {
-  const { token } = await ask3(url, 'auth/authenticate', { name: 'root', password: 'r' });
-  for (const name of ['ann', 'bob']) {
-    const { read, write } = rights[name];
-    const kv = { read: read.map((dir) => `/${dir}/*`), write: write.map((dir) => `/${dir}/*`) };
-    await asRoot(url, 'PUT', 'auth/roles/' + name, JSON.stringify({ role: name, permissions: { kv } }));
-    await asRoot(url, 'PUT', 'auth/users/' + name, JSON.stringify({ user: name, password: 'r', roles: [name] }));
-    await ask3(url, 'auth/role/add', { name }, token);
-    for (const dir of read) {
-      const perm = { permType: write.includes(dir) ? 'READWRITE' : 'READ', key: btoa(`/${dir}/`), range_end: btoa(`/${dir}0`) };
-      await ask3(url, 'auth/role/grant', { name, perm }, token);
-    }
-    await ask3(url, 'auth/user/add', { name, password: 'r' }, token);
-    await ask3(url, 'auth/user/grant', { user: name, role: name }, token);
-  }
-}
-
 /** @param {import('playwright-core').Browser} chrome @param {string[]} args */
 async function walkAll(chrome, [url, test, first, count]) {
-  await addUsers(url);
+  await new Member((path, options) => fetch(url + path, options)).setUp();
   const browser = await chrome.newBrowserCDPSession();
   const send = await openWindow(browser, await browser.send('Target.createBrowserContext'));
   await send('Page.enable');

@@ -31,6 +31,33 @@ class Member {
     return response.json();
   }
 
+  /** @param {string} path @param {object} [body] */
+  async auth2(path, body) {
+    const response = await this.send('/v2/auth/' + path, { method: 'PUT', body: JSON.stringify(body) });
+    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
+  }
+
+  // setUp gives an empty server a v3 key, the users, and passwords in both APIs.
+  async setUp() {
+    this.token = '';
+    await this.put('v3', '/a/x');
+    for (const [name, { read, write }] of Object.entries(rights)) {
+      const kv = { read: read.map((dir) => `/${dir}/*`), write: write.map((dir) => `/${dir}/*`) };
+      if (name !== 'root') await this.auth2('roles/' + name, { role: name, permissions: { kv } });
+      await this.auth2('users/' + name, { user: name, password: 'r', roles: [name] });
+      await this.v3('auth/role/add', { name });
+      for (const dir of read) {
+        const perm = { permType: write.includes(dir) ? 'READWRITE' : 'READ', key: btoa(`/${dir}/`), range_end: btoa(`/${dir}0`) };
+        await this.v3('auth/role/grant', { name, perm });
+      }
+      await this.v3('auth/user/add', { name, password: 'r' });
+      await this.v3('auth/user/grant', { user: name, role: name });
+    }
+    await this.auth2('roles/guest', { role: 'guest', permissions: { kv: {} } });
+    await this.auth2('enable');
+    await this.v3('auth/enable', {});
+  }
+
   async signIn() {
     this.token = '';
     this.token = (await this.v3('auth/authenticate', { name: 'root', password: 'r' })).token;
@@ -58,7 +85,7 @@ class Member {
       nodes?.forEach(add);
     }
     if (api === 'v2') {
-      add((await this.v2('GET', '/?recursive=true')).node);
+      add((await this.v2('GET', '/?recursive=true&hidden=true')).node);
       return all;
     }
     const { kvs = [] } = await this.v3('kv/range', { key: btoa('/'), range_end: btoa('0') });

@@ -66,9 +66,11 @@ function* differences(keys, hasDraft) {
   const status = select('section > p.bad, section > p:nth-child(2), .listing > p').map((p) => p.textContent).join();
   if (/Failed to fetch|answered with|may not list|Searching/.test(status) || textOf('section').includes('Loading…')) yield `the view says "${status}"`;
   if (!textOf('section h1, section h2')) yield 'there is no view';
-  yield* inTree(keys);
+  const listsHidden = api === 'v3' || select('.tools input:checked').length > 0;
+  const listed = new Map([...keys].filter(([path]) => listsHidden || !path.includes('/_')));
+  yield* inTree(listed);
   if (!textOf('.detail') || (user !== 'root' && key.length < 2)) return;
-  if (api === 'v2' ? keys.has(asDir(key)) : /^$|\/$/.test(key)) yield* inListing(keys, api === 'v2' ? asDir(key) : key);
+  if (api === 'v2' ? keys.has(asDir(key)) : /^$|\/$/.test(key)) yield* inListing(listed, api === 'v2' ? asDir(key) : key);
   else yield* inKey(keys, hasDraft);
 }
 

@@ -7,7 +7,8 @@ const { mayRead, select, shown, textOf, type } = require('./screen.js');
 const { differences } = require('./settled.js');
 
 // paths are below each directory at the top. /m is a key at some times, and a directory at others.
-const paths = ['/x', '/y', '/d/x', '/d/y', '/d/e/x', '/m', '/m/x'];
+// /_x is hidden in v2.
+const paths = ['/x', '/y', '/d/x', '/d/y', '/d/e/x', '/m', '/m/x', '/_x'];
 const rounds = 12;
 
 class Walker {
@@ -15,6 +16,7 @@ class Walker {
   clock = new Clock();
   laws = new Laws();
   down = false;
+  visits = 0; // that the browser's Back can take back
   declined = false; // the page has asked for a sign-in in vain, so it need not be current
   previous = ''; // address
 
@@ -26,7 +28,10 @@ class Walker {
     this.dice = new Dice(seed);
     this.line = new Line(this.clock, new Dice(-seed), this.laws, (text) => this.log(text));
     this.member = new Member(this.line.send);
-    globalThis.alert = (text) => this.log('alert ' + text);
+    globalThis.alert = (text) => {
+      this.log('alert ' + text);
+      this.laws.owesReport = false;
+    };
     addEventListener('error', ({ error }) => this.laws.demand(false, error.stack));
     addEventListener('unhandledrejection', ({ reason }) => this.laws.demand(false, reason.stack));
     addEventListener('hashchange', ({ oldURL }) => { this.previous = new URL(oldURL).hash; });
@@ -69,12 +74,38 @@ class Walker {
 
   async step() {
     const { dialog } = shown();
-    if (dialog) this.answer(dialog);
+    const copying = /^Write/.test(textOf('dialog[open] .primary[aria-disabled=true]'));
+    if (!this.dice.below(copying ? 2 : 15)) await this.back(copying);
+    else if (dialog) this.answer(dialog);
     else await this.dice.pick([this.move, this.move, this.edit, this.edit, this.press, this.press, this.press]).call(this);
     await this.wait(this.dice.pick([40, 40, 150, 500]));
+    if (!this.dice.below(5)) await this.clickAgain();
     if (this.down || this.dice.below(3)) return;
     await this.disturb();
     await this.wait(this.dice.pick([0, 40, 500]));
+  }
+
+  // back presses the browser's Back, but stays within this walk.
+  /** @param {boolean} copying */
+  async back(copying) {
+    if (this.visits <= 0) return;
+    this.log('back');
+    const { key, api } = shown();
+    this.visits--;
+    await new Promise((resolve) => {
+      addEventListener('popstate', resolve, { once: true });
+      history.back();
+    });
+    await this.clock.idle();
+    if (copying && (shown().key !== key || shown().api !== api)) this.laws.owesReport = true;
+  }
+
+  // clickAgain is the second half of a double click, on the button that has appeared meanwhile. It allows no write.
+  async clickAgain() {
+    const [action] = select('.primary', shown().dialog);
+    this.log('click again on ' + action?.textContent);
+    action?.dispatchEvent(new MouseEvent('click', { detail: 2, bubbles: true, cancelable: true }));
+    await this.wait(0);
   }
 
   somePath(among = paths) {
@@ -91,7 +122,9 @@ class Walker {
   /** @param {string} hash */
   async visit(hash) {
     this.log('go to ' + hash);
+    const from = location.hash;
     location.hash = hash;
+    if (from && location.hash !== from) this.visits++;
     await this.wait(0);
   }
 
@@ -103,7 +136,8 @@ class Walker {
 
   move() {
     const { api } = shown();
-    const roll = this.dice.below(16);
+    const roll = this.dice.below(17);
+    if (roll === 16) return this.click(select('.tools input')[0]);
     if (roll < 5) return this.click(this.dice.pick(select('[role=treeitem], .listing a')));
     if (roll < 9) return this.go(api, this.somePath());
     if (roll < 11) return this.go(api, this.somePath(['/', '/d/']));
@@ -179,7 +213,8 @@ class Walker {
         return { keys: [key] };
       case 'Copy':
         type(first, key.slice(0, 2) + '/m');
-        return key.length > 1 ? { keys: [first.value], below: true } : undefined;
+        if (key.length < 2) return undefined;
+        return { keys: /^Write/.test(textOf('.primary', dialog)) ? [first.value] : [], below: true };
       case 'Undo':
         return { keys: [textOf('[aria-label=Removal] bdi')], below: true };
       default:
@@ -207,7 +242,7 @@ class Walker {
     const dir = target.replace(/\/[^/]*$/, '');
     /** @type {[number, string, () => unknown][]} */
     const events = [
-      [1, 'the member stops', () => this.control('stop').then(() => { this.down = true; })],
+      [2, 'the member stops', () => this.control('stop').then(() => { this.down = true; })],
       [5, 'the watch breaks', () => this.line.cutWatch()],
       [13, 'a token ends', () => this.endToken(user || 'bob')],
       [17, 'remove ' + dir, () => this.member.remove(api, dir)],
@@ -225,13 +260,23 @@ class Walker {
     this.line.cutWatch();
   }
 
+  // restart may give the member an empty disk. The new cluster has the same ID, and may reach the old index.
+  async restart() {
+    const empty = this.dice.below(2);
+    this.log(empty ? 'the member starts on an empty disk' : 'the member starts');
+    await this.control(empty ? 'empty' : 'start');
+    if (empty) await this.member.setUp();
+    await this.member.signIn();
+    for (let writes = empty * this.dice.pick([0, 2, 40]); writes; writes--) await this.member.put(shown().api, this.somePath());
+    this.down = false;
+  }
+
   // settle gives up only after half a minute of the page's time and five real seconds,
   // because the clock cannot wait for the events of a watch.
   async settle() {
     this.log('the line heals');
     this.line.bad = false;
-    if (this.down) await this.control('start').then(() => this.member.signIn());
-    this.down = false;
+    if (this.down) await this.restart();
     const [end, realEnd] = [this.clock.now + 30000, Date.now() + 5000];
     for (let pause = 200; !this.laws.fault; pause = Math.min(2 * pause, 2000)) {
       await this.wait(pause);
@@ -239,7 +284,7 @@ class Walker {
       const keys = await this.member.keys(shown().api);
       await this.wait(0);
       const [difference] = this.staySignedIn() ? differences(keys, !!this.laws.draftOf(shown().key)) : ['it asks for a sign-in'];
-      if (!difference) return;
+      if (!difference) return this.laws.demand(!this.laws.owesReport, 'a copy was cut short without a word');
       this.laws.demand(this.clock.now < end || Date.now() < realEnd, 'settled page: ' + difference);
     }
   }
