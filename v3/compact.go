@@ -29,13 +29,6 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 			return nil, asStatus(mvcc.ErrCompacted)
 		}
 	}
-	r, err := s.proposer.preflight.SafeCompaction(ctx, r)
-	if err != nil {
-		return nil, asStatus(err)
-	}
-	if r == nil {
-		return &pb.CompactionResponse{Header: s.header(0)}, nil
-	}
 	done, err := s.proposer.write(ctx, &pb.InternalRaftRequest{Compaction: r})
 	if err != nil {
 		return nil, asStatus(err)

@@ -58,7 +58,7 @@
 //	parts.go          ranges and histories that are read in parts
 //	empty.go          what reads see before anything was written
 //	digest.go         hashes, by which members and backups are compared
-//	userstore.go      logins and passwords as etcd 3.4, 3.5 and Pando 1.0 apply them
+//	userstore.go      logins and passwords as etcd 3.4 and 3.5 apply them
 //	userrecords.go    users in the database
 //	revisions.go      garbled revisions in the file
 //	lifetimes.go      when simple tokens expire, also on a member that lags

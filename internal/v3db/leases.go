@@ -142,7 +142,7 @@ func (d *Database) ForgetCheckpoints(index uint64) {
 func RevokedBy(entries []*raftpb.Entry) map[int64]bool {
 	ending := map[int64]bool{}
 	for _, e := range entries {
-		if r := requestIn(e, fieldLeaseRevoke); r != nil {
+		if r := revocationIn(e); r != nil {
 			ending[r.LeaseRevoke.GetID()] = true
 		}
 	}

@@ -191,16 +191,3 @@ func recreated(tx backend.UnsafeReader, revision int64) map[mvcc.Revision]bool {
 	}
 	return puts
 }
-
-// lastWithoutRecreated returns the latest revision, up to the given one, that recreates no key.
-func (d *Database) lastWithoutRecreated(revision int64) int64 {
-	d.withFile(func(b backend.Backend) {
-		tx := b.ConcurrentReadTx()
-		tx.RLock()
-		defer tx.RUnlock()
-		for revision > 0 && len(recreated(tx, revision)) > 0 {
-			revision--
-		}
-	})
-	return revision
-}

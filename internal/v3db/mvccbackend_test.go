@@ -37,9 +37,6 @@ func TestCompactionKeepsRecreatedKeys(t *testing.T) {
 			d.kv.Commit()
 		}
 		same("before")
-		if got := d.lastWithoutRecreated(revision); got != revision-1 {
-			t.Errorf("revision %d is taken for safe, want %d", got, revision-1)
-		}
 		if resumed {
 			mvcc.SetScheduledCompact(d.backend().BatchTx(), revision)
 			restart()

@@ -5,10 +5,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/compat"
 	"pando/internal/quota"
 )
 
@@ -111,31 +109,9 @@ func (p Preflight) checkShared(ctx context.Context, r *pb.InternalRaftRequest) e
 }
 
 // Encode is the inverse of Decode. It also takes names that are not UTF-8.
-func (p Preflight) Encode(r *pb.InternalRaftRequest) ([]byte, error) {
+func Encode(r *pb.InternalRaftRequest) ([]byte, error) {
 	if data, err := proto.Marshal(r); err == nil {
 		return data, nil
 	}
 	return appendFields(nil, r.ProtoReflect())
-}
-
-// SafeCompaction returns a compaction that every member survives, or nil if none is left to do. Pando
-// 1.0.0 does not protect recreated keys (see mvccBackend), so a compaction stops short of them for it.
-func (p Preflight) SafeCompaction(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionRequest, error) {
-	if !p.db.IsOpen() || !compat.Published(p.db.options.Store.View()).HasFirstRelease() {
-		return r, nil
-	}
-	if err := p.member.BarrierV3(ctx); err != nil {
-		return nil, err
-	}
-	first := p.db.kv.FirstRev()
-	switch {
-	case r.Revision <= first:
-		return r, nil // every member refuses it
-	case r.Revision > p.db.kv.Rev():
-		return nil, mvcc.ErrFutureRev
-	}
-	if safe := p.db.lastWithoutRecreated(r.Revision); safe > first {
-		return &pb.CompactionRequest{Revision: safe, Physical: r.Physical}, nil
-	}
-	return nil, nil
 }

@@ -55,21 +55,18 @@ func Puts(data []byte) (puts []*pb.PutRequest) {
 	return puts
 }
 
-// The fields of an InternalRaftRequest that are looked for in entries which are not applied yet.
-const (
-	fieldCompaction  protowire.Number = 7
-	fieldLeaseRevoke protowire.Number = 9
-)
+// fieldLeaseRevoke is the number of that field in an InternalRaftRequest.
+const fieldLeaseRevoke protowire.Number = 9
 
-// requestIn decodes an entry if it is a v3 request with that field, and returns nil otherwise. It
-// skips over other entries without copying them. v2's fields of these numbers are integers.
-func requestIn(e *raftpb.Entry, field protowire.Number) *pb.InternalRaftRequest {
+// revocationIn decodes an entry if it revokes a lease, and returns nil otherwise. It skips over other
+// entries without copying them. v2's field of that number is an integer.
+func revocationIn(e *raftpb.Entry) *pb.InternalRaftRequest {
 	for rest := e.GetData(); len(rest) > 0 && e.GetType() == raftpb.EntryNormal; {
 		number, kind, n := protowire.ConsumeField(rest)
 		if n < 0 {
 			break
 		}
-		if number == field && kind == protowire.BytesType {
+		if number == fieldLeaseRevoke && kind == protowire.BytesType {
 			r, _ := Decode(e.GetData()) // Apply reports what cannot be decoded
 			return r
 		}
