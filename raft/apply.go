@@ -15,9 +15,8 @@ import (
 	"pando/snapshot"
 )
 
-// StateMachine is what committed entries are applied to. Light and Prepare may be called by any
-// goroutine, the other methods are called one at a time. Start installs a snapshot before anything
-// is applied.
+// StateMachine is what committed entries are applied to. Its methods are called one at a time, unless
+// they say otherwise. Start installs a snapshot before anything is applied.
 type StateMachine interface {
 	// Apply carries out one normal entry with data. It returns the ID that the
 	// proposer gave the entry (0 if it has none) and the result for the proposer.
@@ -51,6 +50,22 @@ type StateMachine interface {
 	// InstallDatabase comes after an install, with the file in which the other half of the state came, "" if there was
 	// none. It takes the place of the one there is. An error stops the node.
 	InstallDatabase(file string) error
+
+	// JoinBySnapshot reports whether a new member must get a snapshot even if the whole log is
+	// there, because the log alone may not lead to this state. Any goroutine may call it.
+	JoinBySnapshot() bool
+	// SnapshotWanted is asked after each batch. If it says so, a snapshot will cover that batch.
+	SnapshotWanted() bool
+	// MembersAre says who votes as of an entry: at the start, after a snapshot was installed, and
+	// after each membership change.
+	MembersAre(index, term uint64, conf *raftpb.ConfState)
+	// WillLog is called before an entry is written to the log, by the goroutine that writes it.
+	WillLog(e *raftpb.Entry)
+	// BarsEtcd35 reports whether the log must keep etcd 3.5 from starting, because of an entry that
+	// was given to WillLog or applied. Any goroutine may call it.
+	BarsEtcd35() bool
+	// Paused returns an error while the state machine's own files wait for room. Any goroutine may call it.
+	Paused() error
 }
 
 // applier owns the state machine. Its goroutine applies batches that are too large for whoever runs
@@ -196,7 +211,7 @@ func (a *applier) applyAll(ms []*raftpb.Message) (published, error) {
 		a.publish(&p, unpublished)
 	}
 	a.at = wal.Position{Index: p.index, Term: p.term}
-	if a.n.hooks.SnapshotWanted() {
+	if a.n.sm.SnapshotWanted() {
 		a.n.RequestSnapshot()
 	}
 	a.snapshotIfDue()

@@ -19,7 +19,7 @@ import (
 )
 
 // tally is a state machine that costs nothing.
-type tally struct{}
+type tally struct{ ownDirectory }
 
 func (tally) Apply(_, _ uint64, data []byte) (uint64, any, error) {
 	return binary.BigEndian.Uint64(data), nil, nil

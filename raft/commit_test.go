@@ -110,7 +110,7 @@ func TestACommitIndexIsStoredWhileAnotherIsBeingWritten(t *testing.T) {
 	}), filepath.Join(t.TempDir(), "wal"), wal.Metadata{NodeID: 1}, wal.Options{SegmentSize: 64 << 10, Inline: true})
 	must(t, err)
 	defer log.Close()
-	d := newDisk(&Node{hooks: noHooks{}}, log, wal.HardState{})
+	d := newDisk(&Node{sm: &list{}}, log, wal.HardState{})
 
 	hold.Store(true)
 	var writers sync.WaitGroup

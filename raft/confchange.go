@@ -24,7 +24,7 @@ func (a *applier) applyConfChange(e *raftpb.Entry) error {
 	}
 	a.conf = <-q.answer
 	a.selfAdded = a.selfAdded && cc.GetNodeId() != a.n.meta.NodeID
-	a.n.hooks.MembersAre(e.GetIndex(), e.GetTerm(), a.members())
+	a.n.sm.MembersAre(e.GetIndex(), e.GetTerm(), a.members())
 	if len(a.conf.GetLearners()) < learners || demotion {
 		a.n.RequestSnapshot() // etcd 2.3 cannot read a log with learners, nor etcd 3 our changes of their votes
 	}

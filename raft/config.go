@@ -79,25 +79,9 @@ type Config struct {
 	// IsFence, if it is not nil, reports whether an entry overtakes conditional proposals: see
 	// Node.AsOf. It depends on nothing but data, and is called for every entry.
 	IsFence func(data []byte) bool
-	// Claims is optional. It returns the subjects that an entry claims, and depends on nothing but
-	// data. An entry that claims any subject is a fence, so no conditional proposal passes a claim.
-	// Release 1.11.0 does not count such an entry as a fence. So if Claims is set, stop all members of
-	// that release before the first newer member starts, or a proposal may be applied twice.
-	//
-	// Deprecated: Use IsFence.
-	Claims func(data []byte) (claimed []uint64, yieldsTo uint64)
-	// Fence is a command that changes nothing, and that IsFence counts as a fence.
-	//
-	// Deprecated: The leader no longer appends this command.
-	Fence []byte
 
 	// Roster is optional, and answers the node's questions about members.
 	Roster Roster
-	// Barred, Quarantined and Name are optional. Without a Roster, they and Hooks.Standby take the
-	// place of its methods.
-	Barred      func(member uint64) bool
-	Quarantined func() bool
-	Name        func(member uint64) string
 
 	// Cautious has a member doubt its own log after a start (see rollback.go).
 	Cautious bool

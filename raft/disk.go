@@ -151,7 +151,7 @@ func (d *disk) append(w diskWork) error {
 			b.State = &wal.HardState{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}
 		}
 		for _, e := range m.GetEntries() {
-			d.n.hooks.WillLog(e)
+			d.n.sm.WillLog(e)
 		}
 		b.Entries = appendEntries(b.Entries, m.GetEntries())
 	}
@@ -240,7 +240,7 @@ func (d *disk) storeCommit(index uint64) {
 	})
 }
 
-func (d *disk) owesBar() bool { return !d.barred.Load() && d.n.hooks.BarsEtcd35() }
+func (d *disk) owesBar() bool { return !d.barred.Load() && d.n.sm.BarsEtcd35() }
 
 // bar keeps etcd 3.5 from the log, if the state machine asks for that.
 func (d *disk) bar() error {
@@ -303,15 +303,12 @@ func (d *disk) release(index uint64) error {
 	if d.n.cfg.MaxWALs == 0 {
 		return nil
 	}
-	removed, err := d.wal.PurgeWith(index, d.n.cfg.MaxWALs, d.n.retire)
+	removed, err := d.wal.Purge(index, d.n.cfg.MaxWALs, d.n.retire)
 	for _, name := range removed {
 		d.n.log.Info("removed a log file that no snapshot needs", zap.String("file", name))
 	}
 	return err
 }
-
-// Pausable is implemented by Hooks whose own files may have to wait for room.
-type Pausable interface{ Paused() error }
 
 // room says why the log or the state machine cannot grow, or returns nil. There may still be room
 // in the current segment. Any goroutine may call it.
@@ -319,9 +316,8 @@ func (d *disk) room() error {
 	if err := cmp.Or(d.suspended.Load(), d.noRoom.Load()); err != nil {
 		return *err
 	}
-	err := d.wal.PrepareErr()
-	if machine, ok := d.n.hooks.(Pausable); ok && err == nil {
-		return machine.Paused()
+	if err := d.wal.PrepareErr(); err != nil {
+		return err
 	}
-	return err
+	return d.n.sm.Paused()
 }

@@ -62,7 +62,6 @@
 //	log.go              the entries in memory
 //	unapplied.go        the entries that wait to be applied, for callers that cannot wait
 //	apply.go            the state machine, and how batches are applied and published
-//	hooks.go            what a state machine may want to know and decide besides
 //	proposals.go        proposals, and those who make them
 //	queue.go            proposals that the loop has not taken yet
 //	submit.go           how it takes them

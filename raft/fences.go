@@ -1,12 +1,8 @@
 package raft
 
 import (
-	"context"
 	"errors"
 	"slices"
-	"time"
-
-	"go.etcd.io/raft/v3/raftpb"
 )
 
 // Proposals that were decided by a state which may be out of date.
@@ -40,8 +36,8 @@ type fences struct {
 // never behind the state that a caller has seen. Any goroutine may call LastFence.
 func (n *Node) LastFence() uint64 { return n.fence.Load() }
 
-// Conditional proposes what was decided by the state at an index. Its methods are those of Node, and
-// may also end with ErrOvertaken.
+// Conditional proposes what was decided by the state at an index. Each of its methods may end with
+// ErrOvertaken.
 type Conditional struct {
 	n    *Node
 	asOf uint64
@@ -50,37 +46,9 @@ type Conditional struct {
 // AsOf makes proposals conditional on an applied index. With 0 they have no condition.
 func (n *Node) AsOf(index uint64) Conditional { return Conditional{n, index} }
 
-// ProposeTimed is Node.ProposeTimed.
-func (c Conditional) ProposeTimed(ctx context.Context, id uint64, data []byte, patience time.Duration, t *Timing) (any, error) {
-	p := &proposal{id: id, data: data, asOf: c.asOf, done: make(chan outcome, 1), queued: time.Now()}
-	return c.n.await(ctx, p, patience, t)
-}
-
-// ProposeThen is Node.ProposeThen.
-func (c Conditional) ProposeThen(id uint64, data []byte, patience time.Duration, then func(any, Timing, error)) error {
-	now := time.Now()
-	return c.n.add(&proposal{id: id, data: data, asOf: c.asOf, then: then, queued: now, deadline: now.Add(patience)})
-}
-
-// ChangeMembership is Node.ChangeMembership. The index may be that of another member.
-func (c Conditional) ChangeMembership(ctx context.Context, kind raftpb.ConfChangeType, id uint64, member []byte) error {
-	asked := newChange(confChange(kind, id, member), ctx.Done())
-	asked.asOf = c.asOf
-	return c.n.change(ctx, asked)
-}
-
 func overtaken(asOf, fence uint64) bool { return asOf != 0 && asOf < fence }
 
-func (c *Config) isFence(data []byte) bool {
-	if c.IsFence != nil && c.IsFence(data) {
-		return true
-	}
-	if c.Claims == nil {
-		return false
-	}
-	claimed, _ := c.Claims(data)
-	return len(claimed) > 0
-}
+func (c *Config) isFence(data []byte) bool { return c.IsFence != nil && c.IsFence(data) }
 
 // last is the last fence in the log of a leader that has applied an entry of its term.
 func (f *fences) last() uint64 { return max(f.published, f.lastOwn()) }

@@ -19,7 +19,6 @@ import (
 func startFenced(t *testing.T, level int) *cluster {
 	c := startTuned(t, func(_ uint64, cfg *Config) {
 		cfg.IsFence = func(data []byte) bool { return bytes.HasPrefix(data[8:], []byte("fence")) }
-		cfg.Claims = claimsInText
 	})
 	for _, r := range c.rigs {
 		r.sm.levels.Store(&Levels{1: level, 2: level, 3: level})
@@ -28,17 +27,6 @@ func startFenced(t *testing.T, level int) *cluster {
 	c.equal(1)
 	synctest.Wait()
 	return c
-}
-
-// claimsInText understands the commands "claim" and "yield", which are about the same subject.
-func claimsInText(data []byte) (claimed []uint64, yieldsTo uint64) {
-	switch string(data[8:]) {
-	case "claim":
-		return []uint64{1}, 0
-	case "yield":
-		return nil, 1
-	}
-	return nil, 0
 }
 
 func (r *rig) proposeAsOf(index uint64, text string) error {
@@ -68,21 +56,6 @@ func TestALaggingMemberIsOvertaken(t *testing.T) {
 			must(t, r.proposeAsOf(r.node.Status().Applied, "fresh"))
 			if applied := slices.Contains(r.sm.texts(), "stale"); applied != (want == nil) {
 				t.Errorf("level %d: the log has %v", level, r.sm.texts())
-			}
-		})
-	}
-}
-
-// The deprecated Config.Claims keeps its promise.
-func TestNoProposalPassesAClaim(t *testing.T) {
-	for between, want := range map[string]error{"claim": ErrOvertaken, "yield": nil} {
-		synctest.Test(t, func(t *testing.T) {
-			c := startFenced(t, levelChecked)
-			r := c.rigs[c.aFollower()]
-			decided := r.node.Status().Applied
-			r.mustPropose(between)
-			if err := r.proposeAsOf(decided, "yield"); !errors.Is(err, want) {
-				t.Errorf("after %q: %v, want %v", between, err, want)
 			}
 		})
 	}

@@ -104,7 +104,7 @@ func TestTimerEndsTheWait(t *testing.T) {
 	l.groupCommit.writers, l.groupCommit.last = 64, began
 	l.runner.mu.Unlock()
 	id := r.ids.Next()
-	_, err := r.node.ProposeTimed(t.Context(), id, command(id, "alone"), patience, new(Timing))
+	_, err := r.node.AsOf(0).ProposeTimed(t.Context(), id, command(id, "alone"), patience, new(Timing))
 	if took := time.Since(began); err != nil || took < maxGathering {
 		t.Errorf("after %v: %v", took, err)
 	}

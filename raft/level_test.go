@@ -266,6 +266,8 @@ func TestNoZombiesAtLevelZero(t *testing.T) {
 // sentByJoiner collects the messages of a member.
 type sentByJoiner chan *raftpb.Message
 
+func (sentByJoiner) Carries(uint64) bool { return false }
+
 func (s sentByJoiner) Send(ms []*raftpb.Message) {
 	for _, m := range ms {
 		select {

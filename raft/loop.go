@@ -5,7 +5,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/conn/ability"
 	"pando/internal/logs/logmark"
 )
 
@@ -68,9 +67,8 @@ func newLoop(n *Node, rn *etcdraft.RawNode, st *opened) *loop {
 func (l *loop) buildParts() {
 	v, n, process := &l.view, l.n, l.cfg.env.random()
 	restricting, _ := n.sm.(Restricting)
-	carrying, _ := n.transport.(ability.Carrier)
 	l.outbox = outbox{view: v, transport: n.transport}
-	l.underWay = underWay{view: v, carrier: carrying, sent: map[uint64]entrySpan{}}
+	l.underWay = underWay{view: v, transport: n.transport, sent: map[uint64]entrySpan{}}
 	l.handover = handover{view: v}
 	l.election = election{view: v, handover: &l.handover, vainRequests: map[uint64]uint64{}}
 	l.failover = failover{view: v, election: &l.election}
@@ -92,7 +90,7 @@ func (l *loop) buildParts() {
 	l.stall = stall{view: v, waiters: n.waiters}
 	l.recall = recall{view: v}
 	l.snapshots = snapshots{
-		view: v, recall: &l.recall, files: n.snaps, hooks: n.hooks, start: n.startSender,
+		view: v, recall: &l.recall, files: n.snaps, sm: n.sm, start: n.startSender,
 		transfers: map[uint64]*transfer{}, failures: map[uint64]int{},
 	}
 }

@@ -17,6 +17,7 @@ import (
 // list is a state machine that remembers every command in order. A command is
 // eight bytes of ID and a text.
 type list struct {
+	ownDirectory
 	mu        sync.Mutex
 	applying  []string // applied, perhaps not published
 	published []string
@@ -144,3 +145,13 @@ func (i image) WriteTo(w io.Writer) (int64, error) {
 	n, err := w.Write(b)
 	return int64(n), err
 }
+
+// ownDirectory completes a StateMachine that has no files, and shares nothing with etcd.
+type ownDirectory struct{}
+
+func (ownDirectory) JoinBySnapshot() bool                         { return false }
+func (ownDirectory) SnapshotWanted() bool                         { return false }
+func (ownDirectory) MembersAre(uint64, uint64, *raftpb.ConfState) {}
+func (ownDirectory) WillLog(*raftpb.Entry)                        {}
+func (ownDirectory) BarsEtcd35() bool                             { return false }
+func (ownDirectory) Paused() error                                { return nil }

@@ -19,7 +19,7 @@ func (c *cluster) change(kind raftpb.ConfChangeType, id uint64) error {
 	defer cancel()
 	at := c.leader()
 	for {
-		err := c.rigs[at].node.ChangeMembership(ctx, kind, id, contextOf(kind, id))
+		err := c.rigs[at].node.AsOf(0).ChangeMembership(ctx, kind, id, contextOf(kind, id))
 		var other *NotLeaderError
 		if !errors.As(err, &other) {
 			return err
@@ -269,7 +269,7 @@ func TestRacingChanges(t *testing.T) {
 		wg.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), patience)
 			defer cancel()
-			err := lead.ChangeMembership(ctx, AddLearner, id, contextOf(AddLearner, id))
+			err := lead.AsOf(0).ChangeMembership(ctx, AddLearner, id, contextOf(AddLearner, id))
 			if odd := id%2 == 1; odd != errors.Is(err, ErrChangeInvalid) || !odd && err != nil {
 				t.Errorf("adding %d: %v", id, err)
 			}
@@ -290,7 +290,7 @@ func TestChangesAroundElections(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		answer := make(chan error, 1)
 		go func() {
-			answer <- node.ChangeMembership(ctx, AddLearner, id, contextOf(AddLearner, id))
+			answer <- node.AsOf(0).ChangeMembership(ctx, AddLearner, id, contextOf(AddLearner, id))
 		}()
 		c.net.set(lead, node, true)
 		c.leaderOtherThan(lead)
@@ -329,7 +329,7 @@ func TestAbandonedChange(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
-	if err := node.ChangeMembership(ctx, AddLearner, 7, contextOf(AddLearner, 7)); !errors.Is(err, context.DeadlineExceeded) {
+	if err := node.AsOf(0).ChangeMembership(ctx, AddLearner, 7, contextOf(AddLearner, 7)); !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatal(err)
 	}
 	for _, id := range three {

@@ -39,9 +39,11 @@ const (
 // while nobody does. The state machine gets member, which is JSON. One change is under way at a
 // time, the others queue. ChangeMembership returns when the change has been applied and published
 // here. After the error of ctx, ErrInDoubt and ErrStopped the change may have been carried out or
-// not; after any other it was not.
-func (n *Node) ChangeMembership(ctx context.Context, kind raftpb.ConfChangeType, id uint64, member []byte) error {
-	return n.AsOf(0).ChangeMembership(ctx, kind, id, member)
+// not; after any other it was not. The condition's index may be that of another member.
+func (c Conditional) ChangeMembership(ctx context.Context, kind raftpb.ConfChangeType, id uint64, member []byte) error {
+	asked := newChange(confChange(kind, id, member), ctx.Done())
+	asked.asOf = c.asOf
+	return c.n.change(ctx, asked)
 }
 
 // AddStandby is ChangeMembership with AddLearner for a member that must not vote: with etcd members

@@ -12,12 +12,16 @@ import (
 // that does not get through is lost, and the protocol copes.
 type Transport interface {
 	Send(ms []*raftpb.Message)
+	// Carries reports whether entries are still on their way to a member. It must not block. It must
+	// become false when no more entries are sent, whether or not they have arrived.
+	Carries(to uint64) bool
 }
 
 // noTransport is that of a member without peers.
 type noTransport struct{}
 
 func (noTransport) Send([]*raftpb.Message) {}
+func (noTransport) Carries(uint64) bool    { return false }
 
 // maxInbox bounds the messages that wait for the loop (a count).
 const maxInbox = 256

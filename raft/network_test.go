@@ -40,6 +40,8 @@ type port struct {
 	from uint64
 }
 
+func (port) Carries(uint64) bool { return false }
+
 // Send implements Transport.
 func (p port) Send(ms []*raftpb.Message) {
 	for _, m := range ms {

@@ -34,12 +34,11 @@ type Status struct {
 
 // Node is one running member. Its exported methods may be called from any goroutine.
 type Node struct {
-	cfg   Config
-	log   *zap.Logger
-	sm    StateMachine
-	hooks Hooks
-	meta  wal.Metadata
-	ids   *IDs
+	cfg  Config
+	log  *zap.Logger
+	sm   StateMachine
+	meta wal.Metadata
+	ids  *IDs
 
 	queue   queue
 	waiters *waiters
@@ -96,13 +95,13 @@ func Start(cfg Config, sm StateMachine) (*Node, error) {
 func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	cfg.env = cmp.Or[environment](cfg.env, realEnvironment{})
 	cfg.Observer = cmp.Or[Observer](cfg.Observer, noObserver{})
-	cfg.Roster = cmp.Or[Roster](cfg.Roster, &fieldRoster{cfg, hooksOf(sm)})
+	cfg.Roster = cmp.Or[Roster](cfg.Roster, noRoster{})
 	st, err := open(cfg, sm)
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{
-		cfg: cfg, log: cfg.Logger, sm: sm, hooks: hooksOf(sm), meta: st.Metadata,
+		cfg: cfg, log: cfg.Logger, sm: sm, meta: st.Metadata,
 		ids:     NewIDs(st.Metadata.NodeID, cfg.env.now()),
 		waiters: newWaiters(min(maxWaiting, 2*cfg.memory())),
 		wake:    make(chan struct{}, 1),
@@ -119,7 +118,7 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	}
 	n.status.Store(&Status{MemberID: st.Metadata.NodeID, ClusterID: st.Metadata.ClusterID, Applied: st.Snapshot.Meta.Index, Term: st.State.Term})
 	n.conf.Store(st.Members)
-	n.hooks.MembersAre(st.Snapshot.Meta.Index, st.Snapshot.Meta.Term, st.Members)
+	n.sm.MembersAre(st.Snapshot.Meta.Index, st.Snapshot.Meta.Term, st.Members)
 	rules := rulesFor(st.Members, sm.Levels(), st.Metadata.NodeID)
 	n.rules.Store(int32(rules))
 	rn, err := newRawNode(cfg, st.Metadata.NodeID, st.storage, st.Snapshot.Meta.Index, rules)

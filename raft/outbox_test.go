@@ -8,7 +8,10 @@ import (
 )
 
 // sent notes what a loop sends.
-type sent struct{ messages []*raftpb.Message }
+type sent struct {
+	noTransport
+	messages []*raftpb.Message
+}
 
 func (s *sent) Send(ms []*raftpb.Message) { s.messages = append(s.messages, ms...) }
 

@@ -16,15 +16,17 @@ import (
 // then, as it does at the deadline of ctx; a context for each proposal would cost more. On a lone
 // node the caller may write the log itself (see loop.runAs), and then waits for the disk in any
 // case.
-func (n *Node) ProposeTimed(ctx context.Context, id uint64, data []byte, patience time.Duration, t *Timing) (any, error) {
-	return n.AsOf(0).ProposeTimed(ctx, id, data, patience, t)
+func (c Conditional) ProposeTimed(ctx context.Context, id uint64, data []byte, patience time.Duration, t *Timing) (any, error) {
+	p := &proposal{id: id, data: data, asOf: c.asOf, done: make(chan outcome, 1), queued: time.Now()}
+	return c.n.await(ctx, p, patience, t)
 }
 
 // ProposeThen is ProposeTimed for a caller that does not wait; patience must not be 0. then is
 // called once with the outcome, by any goroutine that works for the node. It must not wait, nor call
 // methods of the node other than Status. After an error nothing was proposed, and then is not called.
-func (n *Node) ProposeThen(id uint64, data []byte, patience time.Duration, then func(result any, t Timing, err error)) error {
-	return n.AsOf(0).ProposeThen(id, data, patience, then)
+func (c Conditional) ProposeThen(id uint64, data []byte, patience time.Duration, then func(result any, t Timing, err error)) error {
+	now := time.Now()
+	return c.n.add(&proposal{id: id, data: data, asOf: c.asOf, then: then, queued: now, deadline: now.Add(patience)})
 }
 
 // Drive has the node take up what ProposeThen has been given since the last call: one round for many costs less than one for

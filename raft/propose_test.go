@@ -15,7 +15,7 @@ import (
 
 // Propose is ProposeTimed without a timeout of its own, for tests that do not ask for times.
 func (n *Node) Propose(ctx context.Context, id uint64, data []byte) (any, error) {
-	return n.ProposeTimed(ctx, id, data, 0, new(Timing))
+	return n.AsOf(0).ProposeTimed(ctx, id, data, 0, new(Timing))
 }
 
 // proposeThen proposes without waiting, and returns where the outcome will be.
@@ -23,7 +23,7 @@ func (r *rig) proposeThen(text string, patience time.Duration) <-chan outcome {
 	r.t.Helper()
 	done := make(chan outcome, 2)
 	id := r.ids.Next()
-	err := r.node.ProposeThen(id, command(id, text), patience, func(result any, t Timing, err error) {
+	err := r.node.AsOf(0).ProposeThen(id, command(id, text), patience, func(result any, t Timing, err error) {
 		done <- outcome{result: result, timing: t, err: err}
 	})
 	if err != nil {
@@ -70,7 +70,7 @@ func TestProposeThen(t *testing.T) {
 		_ = r.node.Close()
 	}()
 	<-r.node.stop
-	if err := r.node.ProposeThen(1, command(1, "x"), patience, nil); !errors.Is(err, ErrStopped) {
+	if err := r.node.AsOf(0).ProposeThen(1, command(1, "x"), patience, nil); !errors.Is(err, ErrStopped) {
 		t.Errorf("after the end: %v", err)
 	}
 	disk.release()
@@ -90,7 +90,7 @@ func TestCallbacksFollowWatchers(t *testing.T) {
 	r := launch(t, testConfig(t, fsys.OS, t.TempDir())).ready()
 	notified := make(chan int64, 1)
 	id := r.ids.Next()
-	err := r.node.ProposeThen(id, command(id, "a"), patience, func(any, Timing, error) {
+	err := r.node.AsOf(0).ProposeThen(id, command(id, "a"), patience, func(any, Timing, error) {
 		notified <- r.sm.notified.Load()
 	})
 	if err != nil {
@@ -109,7 +109,7 @@ func TestDriveAppliesNothing(t *testing.T) {
 	stacks := make(chan string, 2)
 	propose := func() {
 		id := r.ids.Next()
-		err := r.node.ProposeThen(id, command(id, "ab"), patience, func(any, Timing, error) {
+		err := r.node.AsOf(0).ProposeThen(id, command(id, "ab"), patience, func(any, Timing, error) {
 			stacks <- string(debug.Stack())
 		})
 		if err != nil {

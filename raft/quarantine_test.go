@@ -14,8 +14,7 @@ import (
 func startWithQuarantined(t *testing.T) (c *cluster, lead, sound, quarantined uint64) {
 	var id atomic.Uint64
 	c = startTuned(t, func(self uint64, cfg *Config) {
-		cfg.Barred = func(member uint64) bool { return member == id.Load() }
-		cfg.Quarantined = func() bool { return self == id.Load() }
+		cfg.Roster = quarantining{self: self, quarantined: &id}
 	})
 	lead = c.leader()
 	sound, quarantined = lead%3+1, (lead+1)%3+1
@@ -82,3 +81,13 @@ func TestQuarantinedMemberTakesNoLeadership(t *testing.T) {
 		}
 	})
 }
+
+// quarantining is the Roster of a cluster in which one member is quarantined.
+type quarantining struct {
+	noRoster
+	self        uint64
+	quarantined *atomic.Uint64
+}
+
+func (q quarantining) Barred(member uint64) bool { return member == q.quarantined.Load() }
+func (q quarantining) Quarantined() bool         { return q.Barred(q.self) }

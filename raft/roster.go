@@ -16,24 +16,11 @@ type Roster interface {
 	Site(member uint64) string
 }
 
-// fieldRoster is the Roster of a Config that has none. It asks the Config's optional functions, and
-// the state machine's hooks.
-type fieldRoster struct {
-	cfg   Config
-	hooks Hooks
-}
+// noRoster is the Roster of a Config that has none.
+type noRoster struct{}
 
-func (r *fieldRoster) Name(member uint64) string {
-	if r.cfg.Name == nil {
-		return FormatID(member)
-	}
-	return r.cfg.Name(member)
-}
-
-func (r *fieldRoster) Barred(member uint64) bool { return r.cfg.Barred != nil && r.cfg.Barred(member) }
-
-func (r *fieldRoster) Quarantined() bool { return r.cfg.Quarantined != nil && r.cfg.Quarantined() }
-
-func (r *fieldRoster) Standby(learner uint64) bool { return r.hooks.Standby(learner) }
-
-func (*fieldRoster) Site(uint64) string { return "" }
+func (noRoster) Name(member uint64) string { return FormatID(member) }
+func (noRoster) Barred(uint64) bool        { return false }
+func (noRoster) Quarantined() bool         { return false }
+func (noRoster) Standby(uint64) bool       { return false }
+func (noRoster) Site(uint64) string        { return "" }

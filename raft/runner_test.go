@@ -108,6 +108,7 @@ func (c *cluster) until(what string, true func() bool) {
 
 // echo is a leader that answers each answer to a heartbeat with a heartbeat, at once.
 type echo struct {
+	noTransport
 	inbox atomic.Pointer[chan *raftpb.Message] // nil: it says nothing more
 	acked chan uint64                          // capacity 1: the first entry that it hears to be durable
 }

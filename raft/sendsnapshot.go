@@ -55,7 +55,7 @@ type snapshots struct {
 	*view
 	recall *recall
 	files  *snapshotter
-	hooks  Hooks
+	sm     StateMachine
 	start  func(context.Context, *sender)
 
 	incoming  *incoming            // from the leader
@@ -198,7 +198,7 @@ func (s *snapshots) compact(applied uint64) {
 	if err == nil && s.sole() {
 		err = s.storage.compactAlone(applied)
 	}
-	if err == nil && applied > 0 && s.hooks.JoinBySnapshot() {
+	if err == nil && applied > 0 && s.sm.JoinBySnapshot() {
 		err = s.storage.dropFirstEntry()
 	}
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 // ledger is the state machine of a simulated member: a running sum over all commands, the
 // members, and what they have published.
 type ledger struct {
+	ownDirectory
 	m         *simMember
 	state     ledgerState
 	published ledgerState // what readers see

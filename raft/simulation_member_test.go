@@ -424,7 +424,7 @@ func (m *simMember) meanwhile() {
 	}
 }
 
-// Carries implements ability.Carrier.
+// Carries implements Transport.
 func (m *simMember) Carries(to uint64) bool { return m.s.now < m.s.net.entriesDue[[2]uint64{m.id, to}] }
 
 // Send implements Transport.

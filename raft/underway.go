@@ -4,8 +4,6 @@ import (
 	"cmp"
 
 	"go.etcd.io/raft/v3/raftpb"
-
-	"pando/internal/conn/ability"
 )
 
 // largeAppend is the size in bytes from which a needless copy of an append is worth avoiding.
@@ -18,8 +16,8 @@ const largeAppend = 16 << 10
 // would delay everything behind them.
 type underWay struct {
 	*view
-	carrier ability.Carrier      // nil if the transport is none
-	sent    map[uint64]entrySpan // by follower
+	transport Transport
+	sent      map[uint64]entrySpan // by follower
 }
 
 // entrySpan is the entries from first to last.
@@ -46,12 +44,10 @@ func (u *underWay) repeats(m *raftpb.Message) bool {
 	return false
 }
 
-func (u *underWay) carries(id uint64) bool { return u.carrier != nil && u.carrier.Carries(id) }
-
 // release lets a follower's entries be sent again, unless the transport still carries some of them.
 // Each sign of a loss calls it.
 func (u *underWay) release(id uint64) {
-	if !u.carries(id) {
+	if !u.transport.Carries(id) {
 		delete(u.sent, id)
 	}
 }
@@ -61,7 +57,7 @@ func (u *underWay) release(id uint64) {
 func (u *underWay) expire() {
 	for id, sent := range u.sent {
 		carriedBefore := sent.carried
-		sent.carried = u.carries(id)
+		sent.carried = u.transport.Carries(id)
 		if sent.carried || carriedBefore {
 			u.sent[id] = sent
 		} else {

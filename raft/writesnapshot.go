@@ -372,7 +372,7 @@ func (s *snapshotter) tidy() {
 	keep := slices.Clone(s.keep)
 	s.mu.Unlock()
 	if n := s.n.cfg.MaxSnapshots; n > 0 {
-		if err := snapshot.PurgeWith(s.n.cfg.FS, s.dir, max(n, 2), s.n.retire); err != nil {
+		if err := snapshot.Purge(s.n.cfg.FS, s.dir, max(n, 2), s.n.retire); err != nil {
 			s.n.log.Warn("old snapshots not removed", zap.Error(err))
 		}
 	}

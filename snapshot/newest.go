@@ -141,10 +141,8 @@ func open(f fsys.FS, name string, m Meta, use func(payload io.Reader) error) (_ 
 }
 
 // Purge removes all snapshots in dir but the keep newest; 0 removes none.
-func Purge(f fsys.FS, dir string, keep int) error { return PurgeWith(f, dir, keep, f.Remove) }
-
-// PurgeWith is Purge with a function that takes each file out of the directory.
-func PurgeWith(f fsys.FS, dir string, keep int, remove func(file string) error) error {
+// remove takes each file out of the directory.
+func Purge(f fsys.FS, dir string, keep int, remove func(file string) error) error {
 	names, err := Names(f, dir)
 	if err != nil || keep <= 0 || len(names) <= keep {
 		return err

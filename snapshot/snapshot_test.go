@@ -82,10 +82,10 @@ func TestWriteAndRead(t *testing.T) {
 	if want := []string{"0000000000000003-0000000000000003.snap", "0000000000000003-0000000000000002.snap", "0000000000000003-0000000000000001.snap"}; err != nil || !reflect.DeepEqual(names, want) {
 		t.Errorf("%v, %v", names, err)
 	}
-	if err := Purge(fsys.OS, dir, 0); err != nil {
+	if err := Purge(fsys.OS, dir, 0, fsys.OS.Remove); err != nil {
 		t.Error(err)
 	}
-	if err := Purge(fsys.OS, dir, 2); err != nil {
+	if err := Purge(fsys.OS, dir, 2, fsys.OS.Remove); err != nil {
 		t.Error(err)
 	}
 	if names, _ := Names(fsys.OS, dir); len(names) != 2 || names[0] != fileName(meta(3)) {

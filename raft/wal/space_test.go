@@ -117,13 +117,13 @@ func TestReleaseAndPurge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if removed, err := w.Purge(150, 0); err != nil || removed != nil {
+	if removed, err := w.Purge(150, 0, w.fs.Remove); err != nil || removed != nil {
 		t.Fatalf("%v, %v", removed, err)
 	}
-	if removed, err := w.Purge(150, len(before)-1); err != nil || !reflect.DeepEqual(removed, []string{before[0].name}) {
+	if removed, err := w.Purge(150, len(before)-1, w.fs.Remove); err != nil || !reflect.DeepEqual(removed, []string{before[0].name}) {
 		t.Fatalf("%v, %v", removed, err)
 	}
-	if removed, err := w.Purge(150, 1); err != nil || len(removed) == 0 {
+	if removed, err := w.Purge(150, 1, w.fs.Remove); err != nil || len(removed) == 0 {
 		t.Fatalf("%v, %v", removed, err)
 	}
 	appendTo(t, w, Batch{Entries: entries(301, 301)})

@@ -148,12 +148,8 @@ func (w *WAL) Release(index uint64) error {
 
 // Purge removes segments that hold nothing behind index, but leaves the keep newest files; 0 removes none. It returns
 // the names of those that it removed. Oldest first, so that a crash leaves no gap.
-func (w *WAL) Purge(index uint64, keep int) (removed []string, err error) {
-	return w.PurgeWith(index, keep, w.fs.Remove)
-}
-
-// PurgeWith is Purge with a function that takes each file out of the directory.
-func (w *WAL) PurgeWith(index uint64, keep int, remove func(file string) error) (removed []string, err error) {
+// remove takes each file out of the directory.
+func (w *WAL) Purge(index uint64, keep int, remove func(file string) error) (removed []string, err error) {
 	if keep <= 0 {
 		return nil, nil
 	}

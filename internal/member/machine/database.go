@@ -79,7 +79,7 @@ func (m *Machine) requireDatabase(index, term uint64) error {
 	return m.v3State.Open(index-1, term)
 }
 
-// JoinBySnapshot implements raft.Hooks. The log does not say whether etcd's database was adopted or
+// JoinBySnapshot implements raft.StateMachine. The log does not say whether etcd's database was adopted or
 // given up.
 func (m *Machine) JoinBySnapshot() bool { return m.store.View().V3 || m.joinBySnapshot.Load() }
 

@@ -83,7 +83,7 @@ func (m *Machine) updateDirectory(index, term uint64, c store.Command) any {
 	return Provisional{m.store.Apply(index, term, c), index}
 }
 
-// SnapshotWanted implements raft.Hooks.
+// SnapshotWanted implements raft.StateMachine.
 func (m *Machine) SnapshotWanted() bool {
 	wanted := m.snapshotWanted
 	m.snapshotWanted = false

@@ -41,7 +41,7 @@ type Options struct {
 	V2ByDefault bool
 }
 
-// Machine implements raft.StateMachine and raft.Hooks, which say how its methods are called.
+// Machine implements raft.StateMachine, which says how its methods are called.
 type Machine struct {
 	store   *store.Store
 	v3      *v3db.Database
@@ -75,8 +75,6 @@ type Machine struct {
 var (
 	_ raft.StateMachine = (*Machine)(nil)
 	_ raft.Restricting  = (*Machine)(nil)
-	_ raft.Pausable     = (*Machine)(nil)
-	_ raft.Hooks        = (*Machine)(nil)
 )
 
 // New returns an empty Machine. It touches no file before Restored.

@@ -53,7 +53,7 @@ func (m *Machine) applyMember(c store.MemberChange) bool {
 	return m.store.ApplyEtcd3Member(c)
 }
 
-// MembersAre implements raft.Hooks.
+// MembersAre implements raft.StateMachine.
 func (m *Machine) MembersAre(index, term uint64, conf *raftpb.ConfState) {
 	if m.conf == nil && m.store.View().RaftIndex < index {
 		// A start has installed a snapshot. Without a quorum, no entry may come that publishes an index.
@@ -66,7 +66,7 @@ func (m *Machine) MembersAre(index, term uint64, conf *raftpb.ConfState) {
 	m.saveMembers(index, term)
 }
 
-// Standby implements raft.Hooks.
+// Standby is raft.Roster.Standby.
 func (m *Machine) Standby(learner uint64) bool {
 	member, _ := m.store.View().Member(learner)
 	return member.Role == store.RoleStandby

@@ -70,7 +70,7 @@ func (m *Machine) LastUnportable() uint64 {
 	return m.lastUnportable.Load()
 }
 
-// WillLog implements raft.Hooks. Other members may apply an entry that this one has only logged.
+// WillLog implements raft.StateMachine. Other members may apply an entry that this one has only logged.
 func (m *Machine) WillLog(e *raftpb.Entry) {
 	if txn.Is(e.GetData()) {
 		m.options.LockoutEtcd2.Begin()
@@ -87,7 +87,7 @@ func (m *Machine) WillLog(e *raftpb.Entry) {
 	}
 }
 
-// BarsEtcd35 implements raft.Hooks.
+// BarsEtcd35 implements raft.StateMachine.
 func (m *Machine) BarsEtcd35() bool { return m.loggedUpdate.Load() && !m.v3State.IsOpen() }
 
 // MayBeUnportable judges an entry that is not applied yet, by the published state. Any goroutine

@@ -80,7 +80,7 @@ func start(t testing.TB, all *sync.Map, id uint64, founders []raft.Member, args 
 	})
 	out := make(outbox, 1024)
 	Must(t, m.Start(machine.Options{V3: v3db.Options{Logger: log}}, raft.Config{
-		Transport: out, Logger: log,
+		Transport: out, Roster: roster{m.Member}, Logger: log,
 		Bootstrap: func() (raft.Bootstrap, error) {
 			return raft.Bootstrap{MemberID: id, ClusterID: ClusterID, Members: founders}, nil
 		},
@@ -95,6 +95,15 @@ func start(t testing.TB, all *sync.Map, id uint64, founders []raft.Member, args 
 	m.Await("the replayed log", func() bool { return wait.Closed(m.Ready()) })
 	return m
 }
+
+// roster is a raft.Roster that knows only the standbys.
+type roster struct{ member *member.Member }
+
+func (r roster) Standby(id uint64) bool { return r.member.Machine.Standby(id) }
+func (roster) Name(id uint64) string    { return raft.FormatID(id) }
+func (roster) Barred(uint64) bool       { return false }
+func (roster) Quarantined() bool        { return false }
+func (roster) Site(uint64) string       { return "" }
 
 // Refusal implements member.Verdict.
 func (m *Member) Refusal() error { return m.Quarantined }

@@ -48,6 +48,9 @@ func (n *Network) Active(id uint64) bool {
 // outbox has a member's raft messages. It is never closed.
 type outbox chan *raftpb.Message
 
+// Carries implements raft.Transport.
+func (outbox) Carries(uint64) bool { return false }
+
 // Send implements raft.Transport. A full outbox loses messages.
 func (o outbox) Send(ms []*raftpb.Message) {
 	for _, m := range ms {
