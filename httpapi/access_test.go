@@ -15,6 +15,7 @@ import (
 	"github.com/go-chi/chi/v5"
 
 	"pando/httpapi"
+	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
 	"pando/store"
 	"pando/test/harness/apitest"
@@ -34,7 +35,7 @@ func (*usersV3) HasPassword(_, password string) bool { return password == "v3" }
 // unchanging carries out no command, so that each request meets the same state.
 type unchanging struct{ httpapi.Server }
 
-var errUnchanging = &httpapi.Failure{Status: http.StatusTeapot}
+var errUnchanging = &wire.Failure{Status: http.StatusTeapot}
 
 func (unchanging) Do(context.Context, store.Command) (store.Result, error) {
 	return store.Result{}, errUnchanging

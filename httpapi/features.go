@@ -31,6 +31,8 @@ type Backup interface {
 	// Size is how many bytes WriteTo writes.
 	Size() int64
 	WriteTo(w io.Writer) (int64, error)
+	// Outgrown reports whether the backup has to be given up, because it keeps the v3 database from reusing space.
+	Outgrown() bool
 	// Close lets go of that state.
 	Close() error
 }
@@ -39,7 +41,7 @@ type Backup interface {
 type Migration interface {
 	// Status says who runs what, as a value for JSON.
 	Status(ctx context.Context) any
-	// Finish ends the move. A *MemberError says why it cannot end yet.
+	// Finish ends the move. An *outcome.Error says why it cannot end yet.
 	Finish(ctx context.Context) error
 }
 
@@ -47,23 +49,4 @@ type Migration interface {
 type Self struct {
 	// TrustedProxies may say in X-Forwarded-For whom they speak for.
 	TrustedProxies []netip.Prefix
-}
-
-// Alarms is what /health and /readyz have to know about a member, besides whether it can write.
-type Alarms struct {
-	NoSpace       bool  // the v3 API has no room for keys, or a client has raised NOSPACE
-	Corrupt       bool  // a client or an etcd has raised CORRUPT
-	MembersDiffer bool  // some member's data differs from another's
-	Quarantine    error // why this member serves no keys; nil if it does
-	Standby       bool  // it is a learner that waits to be promoted
-	FromEtcd3     bool  // its directory was etcd 3's, so probes expect the body of that
-	// EtcdVersion is the version of that etcd, such as "3.4.0". The default is 3.5.
-	EtcdVersion string
-}
-
-// Roles is implemented by a Server that can have members without a vote.
-type Roles interface {
-	// MemberRole is "replica" or "standby" for a member that does not vote, and otherwise "". It is
-	// also "" for one that is about to vote, as etcd 2.3 shows every new member.
-	MemberRole(id uint64) string
 }

@@ -172,7 +172,7 @@ func TestABrokenBodyIsRefused(t *testing.T) {
 }
 
 func TestTxnBeyondTheBudgetWritesNothing(t *testing.T) {
-	g := apitest.NewTxnRig(t)
+	g := apitest.NewRig(t, httpapi.Options{})
 	httpapi.KeysOf(g.Handler).Bodies.Limit = wire.ChunkSize
 	w := g.Request("POST", wire.TxnRoute, `{"ops":[{"method":"PUT","key":"a","value":"`+strings.Repeat("x", 2*wire.ChunkSize)+`"}]}`)
 	if w.Code != 503 || g.View().Index != 3 {

@@ -1,11 +1,6 @@
 package httpapi
 
-import (
-	"context"
-	"time"
-
-	"pando/internal/member/outcome"
-)
+import "time"
 
 // Observer receives each answered request, for metrics. It does not receive watches, whose time is
 // not the server's, nor requests whose connection was cut.
@@ -18,10 +13,6 @@ type Observer interface {
 	Slow()
 	// KeyV2 is called for each request on the keys API, with its key.
 	KeyV2(key string)
-}
-
-// HealthObserver is what an Observer implements to count health checks, too.
-type HealthObserver interface {
 	// Health is called for each answer of /health.
 	Health(ok bool)
 	// Probed is called for each check of a kind: livez or readyz.
@@ -39,11 +30,6 @@ func (noObserver) Slow() {}
 
 func (noObserver) KeyV2(string) {}
 
-// Timing tells where the time of a command went. Server.Do fills in the one that TimingOf returns.
-type Timing = outcome.Timing
+func (noObserver) Health(bool) {}
 
-// TimingOf returns the Timing to fill in for a command, nil if nobody asks for one.
-func TimingOf(ctx context.Context) *Timing {
-	t, _ := ctx.Value(outcome.TimingKey{}).(*Timing)
-	return t
-}
+func (noObserver) Probed(string, string, bool) {}

@@ -14,7 +14,9 @@ import (
 	"pando/auth"
 	"pando/httpapi"
 	"pando/httpapi/internal/gate"
+	"pando/httpapi/internal/wire"
 	"pando/internal/member/outcome"
+	"pando/store"
 	"pando/test/harness/apitest"
 )
 
@@ -26,7 +28,7 @@ func TestEveryOutcomeHasItsAnswer(t *testing.T) {
 		outcome.Conflict: 409, outcome.IDExists: 409, outcome.PeerURLExists: 409, outcome.LastMember: 409,
 		outcome.NotLearner: 409, outcome.LearnerBehind: 409, outcome.TooManyLearners: 409,
 	}
-	api, g := httpapi.KeysOf(apitest.NewRig(t, httpapi.Options{}).Handler), &gate.Gate{Logger: zap.NewNop()}
+	api, g := httpapi.KeysOf(apitest.NewRig(t, httpapi.Options{}).Handler), &gate.Gate{Server: apitest.NewMember(t, store.Options{}), Logger: zap.NewNop()}
 	for kind := outcome.InDoubt; kind <= outcome.TooManyLearners; kind++ {
 		err := fmt.Errorf("wrapped: %w", &outcome.Error{Kind: kind, Message: "why", Hint: "; hint"})
 		expect := func(w *httptest.ResponseRecorder, body string) {
@@ -48,7 +50,7 @@ func TestEveryOutcomeHasItsAnswer(t *testing.T) {
 
 // What the server could not do says so in the form of its part of the API.
 func TestAuthFailures(t *testing.T) {
-	api, g := httpapi.KeysOf(apitest.NewRig(t, httpapi.Options{}).Handler), &gate.Gate{Logger: zap.NewNop()}
+	api, g := httpapi.KeysOf(apitest.NewRig(t, httpapi.Options{}).Handler), &gate.Gate{Server: apitest.NewMember(t, store.Options{}), Logger: zap.NewNop()}
 	for _, c := range []struct {
 		err           error
 		status        int
@@ -56,8 +58,8 @@ func TestAuthFailures(t *testing.T) {
 	}{
 		{auth.ErrDenied, 401, apitest.Unauthorized, `{"message":"Insufficient credentials"}`},
 		{auth.ErrBusy, 503, `{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: too many requests","index":0}` + "\n", `{"message":"etcdserver: too many requests"}`},
-		{&httpapi.Failure{Status: 503, Cause: "disk full"}, 503, `{"errorCode":300,"message":"Raft Internal Error","cause":"disk full","index":0}` + "\n", `{"message":"disk full"}`},
-		{&httpapi.Failure{Status: 500, Cause: "timeout"}, 500, `{"errorCode":300,"message":"Raft Internal Error","cause":"timeout","index":0}` + "\n", `{"message":"Internal Server Error"}`},
+		{&wire.Failure{Status: 503, Cause: "disk full"}, 503, `{"errorCode":300,"message":"Raft Internal Error","cause":"disk full","index":0}` + "\n", `{"message":"disk full"}`},
+		{&wire.Failure{Status: 500, Cause: "timeout"}, 500, `{"errorCode":300,"message":"Raft Internal Error","cause":"timeout","index":0}` + "\n", `{"message":"Internal Server Error"}`},
 		{errors.New("a bug"), 500, `{"errorCode":300,"message":"Raft Internal Error","cause":"a bug","index":0}` + "\n", `{"message":"Internal Server Error"}`},
 	} {
 		r := httptest.NewRequest("GET", "/", nil)

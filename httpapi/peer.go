@@ -10,6 +10,7 @@ import (
 	"pando/httpapi/internal/admin"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/store"
 )
 
 // peerMember is a member as the peer port shows it; those who join, and proxies, read it: docs/dev/spec/cluster.md,
@@ -22,10 +23,16 @@ type peerMember struct {
 	ClientURLs []string `json:"clientURLs,omitempty"`
 }
 
+// PeerServer is the part of Server that the peer port needs.
+type PeerServer interface {
+	View() *store.View
+	ClusterID() uint64
+}
+
 // NewPeer returns the handler of the peer port, raft's own messages excepted: the member list, the version and the probe by
 // which members compare their clocks, for which now is the clock. There are no CORS headers, and nothing of the client port is
 // served.
-func NewPeer(s Server, now func() time.Time) http.Handler {
+func NewPeer(s PeerServer, now func() time.Time) http.Handler {
 	mux := chi.NewMux()
 	clusterID := []string{wire.HexID(s.ClusterID())}
 	mux.HandleFunc("/members", allow(func(w http.ResponseWriter, r *http.Request) {

@@ -9,25 +9,23 @@ import (
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
-	"pando/internal/txn"
 )
 
 // routes is the table of the client port's routes. A row names a path and its handler. It also says
 // who may use the route, and what a request costs.
 func routes(s Server, o Options, g *gate.Gate, keys *keysapi.Handler) []route {
-	return slices.Concat(keyRoutes(s, o, keys), clusterRoutes(s, o, g, keys.Fail), userRoutes(s, o, g),
+	return slices.Concat(keyRoutes(o, keys), clusterRoutes(s, o, g, keys.Fail), userRoutes(s, o, g),
 		healthRoutes(s, o), reportRoutes(s, o, g), processRoutes(s, o))
 }
 
 // keyRoutes read and write keys. A GET, HEAD or PUT of a key takes a shortcut: see handler.ServeHTTP.
-func keyRoutes(s Server, o Options, keys *keysapi.Handler) []route {
-	_, transacts := s.(txn.Transactor)
+func keyRoutes(o Options, keys *keysapi.Handler) []route {
 	return []route{
 		{path: "/v2/keys", subtree: true, handler: keys.ServeHTTP,
 			class: access.Keys, read: access.Search, change: access.Logged, served: access.WithV2},
 		{path: "/v2/raw", subtree: true, handler: keys.ServeHTTP,
 			class: access.Keys, read: access.Cheap, change: access.Logged, served: access.WithV2},
-		{path: "/v2/txn", name: "txn", handler: keys.ServeTxn, checks: only("POST"), off: !transacts,
+		{path: "/v2/txn", name: "txn", handler: keys.ServeTxn, checks: only("POST"),
 			class: access.Keys, read: access.Cheap, change: access.Logged, served: access.WithV2},
 		{path: "/v2/past", name: "past", handler: keys.ServeMoment, checks: only("GET"), off: o.Past == nil,
 			class: access.Public, read: access.Moment, change: access.Cheap},
@@ -43,9 +41,6 @@ func keyRoutes(s Server, o Options, keys *keysapi.Handler) []route {
 func clusterRoutes(s Server, o Options, g *gate.Gate, failAsKeys gate.FailFunc) []route {
 	id := s.ClusterID()
 	members := &admin.Members{Server: s, Gate: g, ClusterID: id}
-	if roles, ok := s.(Roles); ok {
-		members.RoleOf = roles.MemberRole
-	}
 	migration := &admin.Migration{Move: o.Migration, ClusterID: id}
 	shares := &admin.Shares{Server: s, Guard: o.Guard, OpenV3: o.OpenV3, Fail: failAsKeys, ClusterID: id}
 	take := func() (admin.Snapshot, error) { return o.Backup() }
@@ -91,8 +86,7 @@ func userRoutes(s Server, o Options, g *gate.Gate) []route {
 
 // healthRoutes are for probes and monitoring systems.
 func healthRoutes(s Server, o Options) []route {
-	health := &admin.Health{Server: s, Alarms: func() admin.Alarms { return admin.Alarms(o.Alarms()) }}
-	health.Observer, _ = o.Observer.(HealthObserver)
+	health := &admin.Health{Server: s, Alarms: o.Alarms, Observer: o.Observer}
 	return []route{
 		{path: "/health", name: "health", handler: allow(health.Serve, "GET"),
 			class: access.Public, read: access.Logged, change: access.Cheap},

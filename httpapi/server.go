@@ -22,11 +22,14 @@ import (
 	"pando/internal/history/traffic"
 	"pando/internal/host/memory"
 	"pando/internal/member/clock"
+	"pando/internal/member/health"
+	"pando/internal/member/outcome"
+	"pando/internal/txn"
 	"pando/store"
 )
 
 // Server is the member that answers: what the API needs of replication and of the store. Every method may be called from
-// any goroutine. The errors of Do, ReadBarrier and WaitReady are a *Failure, ErrStopped or that of ctx; none of them takes longer than the
+// any goroutine. The errors of Do, ReadBarrier and WaitReady are those of package outcome or of ctx; none of them takes longer than the
 // request timeout, with whatever ctx.
 type Server interface {
 	// Do sends a command through the log and returns what applying it gave. The command needs no ID. The request timeout
@@ -34,7 +37,11 @@ type Server interface {
 	Do(ctx context.Context, c store.Command) (store.Result, error)
 	// DoThen is Do for a caller that does not wait: it holds its response, and the command goes on its way when package front
 	// says so. then is called with the outcome, by any goroutine, and must not wait either; after an error it is not called.
-	DoThen(c store.Command, then func(store.Result, Timing, error)) error
+	DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error
+	// Transact is Do for a transaction with writes.
+	Transact(context.Context, txn.Ops) (txn.Result, error)
+	// MaxTxnOps is how many operations a transaction may have.
+	MaxTxnOps() int
 	// Crowded says whether commands come several at a time: then DoThen takes less than Do.
 	Crowded() bool
 	// ReadBarrier returns when View shows every write that was acknowledged before the call.
@@ -50,8 +57,27 @@ type Server interface {
 	MemberID() uint64
 	// Leader is the member that leads, 0 while none is known.
 	Leader() uint64
-	// AddMember, UpdateMember and RemoveMember change the membership; peer URLs are sorted. The errors are a *MemberError,
-	// ErrStopped, that of ctx, or what the log is told. The request timeout is kept here.
+	// LastLeader returns the leader or, if there is none, the last leader that this process has known.
+	LastLeader() uint64
+	// Led returns a context that ends when there has been no leader for longer than an election.
+	// The server then wakes all v2 watchers, so that a waiting request need not listen to the context.
+	Led() context.Context
+	// CutOff reports whether writes wait at the member, because it has no leader that hears a quorum.
+	CutOff() bool
+	// CatchingUp reports whether the member follows a leader, but does not serve keys yet.
+	CatchingUp() bool
+	// SendsElsewhere reports whether a client that this member refuses should try another member.
+	SendsElsewhere() bool
+	// AwaitMemberList waits until the member list can lead clients to the cluster. A patience other than 0
+	// shortens the wait for the client URLs of a new cluster, for a client that would give up sooner.
+	AwaitMemberList(ctx context.Context, patience time.Duration) error
+	// ListedMembers returns the members, with the names of founders that have not started.
+	ListedMembers() []store.Member
+	// MemberRole is "replica" or "standby" for a member that does not vote, and otherwise "". It is
+	// also "" for a member that is about to vote, as etcd 2.3 shows every new member.
+	MemberRole(id uint64) string
+	// AddMember, UpdateMember and RemoveMember change the membership; peer URLs are sorted. The errors are those of
+	// package outcome, that of ctx, or what the log is told. The request timeout is kept here.
 	AddMember(ctx context.Context, peerURLs []string) (store.Member, error)
 	UpdateMember(ctx context.Context, id uint64, peerURLs []string) error
 	RemoveMember(ctx context.Context, id uint64) error
@@ -103,14 +129,14 @@ type Options struct {
 	Page http.Handler
 	// V3 returns the version that /version names while etcd's v3 API is served beside this one, and "" otherwise; nil: it never is.
 	V3 func() string
-	// OpenV3 makes the v3 API ready, so that directories can be shared with it; the error is a *Failure. nil: /v2/shares is not served.
+	// OpenV3 makes the v3 API ready, so that directories can be shared with it; the error is an *outcome.Error. nil: /v2/shares is not served.
 	OpenV3 func(ctx context.Context) error
 	// Enrollment answers /v2/tokens and /v2/certificates with a value for JSON; nil: they are not served.
 	Enrollment func(*http.Request) (any, error)
 	// Migration is for /v2/migration; nil: it is not served.
 	Migration Migration
 	// Alarms is asked by /health and /readyz; nil: there are none.
-	Alarms func() Alarms
+	Alarms func() health.Alarms
 	// Budget is shared with the v3 API, and replaces Limits.Watchers; nil: the handler has its own.
 	Budget *budget.Budget
 	// Clients counts requests, and Audit records those that are refused. Each may be nil.
@@ -152,7 +178,7 @@ func (o *Options) setDefaults(s Server) {
 		o.Now = time.Now
 	}
 	if o.Alarms == nil {
-		o.Alarms = func() Alarms { return Alarms{} }
+		o.Alarms = func() health.Alarms { return health.Alarms{} }
 	}
 	if o.EngineStatus == nil {
 		o.EngineStatus = func(context.Context) (json.RawMessage, error) { return nil, nil }

@@ -106,7 +106,7 @@ func (m *Metrics) ReadWaited(took time.Duration, failed bool) {
 // LeaseExpired implements v3.DetailObserver.
 func (m *Metrics) LeaseExpired() { m.events.expiredLeases.Inc() }
 
-// Health implements httpapi.HealthObserver.
+// Health implements httpapi.Observer.
 func (m *Metrics) Health(ok bool) {
 	if ok {
 		m.events.healthy.Inc()
@@ -115,7 +115,7 @@ func (m *Metrics) Health(ok bool) {
 	}
 }
 
-// Probed implements httpapi.HealthObserver.
+// Probed implements httpapi.Observer.
 func (m *Metrics) Probed(kind, name string, ok bool) {
 	status := "error"
 	if ok {

@@ -5,14 +5,12 @@ import (
 	"net/http"
 
 	"pando/httpapi"
-	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
 	"pando/internal/host"
 	"pando/internal/member"
+	"pando/internal/member/health"
 	"pando/internal/member/leaderless"
 	"pando/internal/ports"
-	"pando/internal/txn"
-	"pando/metrics"
 	"pando/ui"
 )
 
@@ -51,22 +49,12 @@ type v2Member struct {
 	leaders *leaderless.Watch
 }
 
-// Package httpapi finds these by type assertion.
-var (
-	_ txn.Transactor         = v2Member{}
-	_ ability.LedServer      = v2Member{}
-	_ ability.FailoverServer = v2Member{}
-	_ httpapi.Roles          = v2Member{}
-	_ ability.GrowingBackup  = member.Image(nil)
-	_ httpapi.HealthObserver = (*metrics.Metrics)(nil)
-)
-
 func (m v2Member) Led() context.Context { return m.leaders.Led() }
 
 // alarms is what /health and /readyz report. It waits for nothing, not even for a defragmentation.
-func (p *parts) alarms() httpapi.Alarms {
+func (p *parts) alarms() health.Alarms {
 	etcdVersion := p.member.Database().EtcdVersion()
-	alarms := httpapi.Alarms{
+	alarms := health.Alarms{
 		MembersDiffer: len(p.checker.Verdict().Findings) > 0,
 		Quarantine:    p.checker.Refusal(),
 		Standby:       p.member.IsStandby(p.member.MemberID()),

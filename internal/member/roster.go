@@ -5,12 +5,9 @@ import (
 
 	"pando/config"
 	"pando/internal/compat"
-	"pando/internal/conn/ability"
 	"pando/raft"
 	"pando/store"
 )
-
-var _ ability.MemberLister[store.Member] = (*Member)(nil)
 
 // Record is this member in the member list. It is empty before the log has named the member.
 func (m *Member) Record() store.Member {

@@ -6,7 +6,6 @@
 //
 //	txn.go         the operations, and how they are applied
 //	codec.go       the entry
-//	transactor.go  what a server with transactions has
 package txn
 
 import (

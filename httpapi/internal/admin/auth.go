@@ -81,7 +81,7 @@ const notCapable = "Not capable of accessing auth feature during rolling upgrade
 
 // Capable is the first check below /v2/auth: docs/dev/spec/cluster.md, section 9.1.
 func (a *Auth) Capable(w http.ResponseWriter, r *http.Request) bool {
-	if a.Gate.SendsElsewhere() { // a member that has not caught up may only lack the version
+	if a.Gate.Server.SendsElsewhere() { // a member that has not caught up may only lack the version
 		if err := a.Gate.AwaitState(w, r); err != nil {
 			a.Gate.FailMessage(w, r, err)
 			return false

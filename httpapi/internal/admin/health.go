@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
+	"pando/internal/member/health"
 )
 
 // Health serves /health, /livez and /readyz.
@@ -20,20 +21,11 @@ type Health struct {
 		Healthy() bool
 		NotPando() []string
 	}
-	Alarms func() Alarms
-	// Observer is httpapi.HealthObserver, and may be nil.
+	Alarms   func() health.Alarms
 	Observer interface {
 		Health(ok bool)
 		Probed(kind, name string, ok bool)
 	}
-}
-
-// Alarms has the fields of httpapi.Alarms, which documents them.
-type Alarms struct {
-	NoSpace, Corrupt, MembersDiffer bool
-	Quarantine                      error
-	Standby, FromEtcd3              bool
-	EtcdVersion                     string
 }
 
 // Serve answers /health: docs/dev/spec/cluster.md, section 6. A header says which members are not Pando, if
@@ -47,14 +39,12 @@ func (h *Health) Serve(w http.ResponseWriter, r *http.Request) {
 	if alarms.MembersDiffer {
 		w.Header()["X-Pando-Alarm"] = []string{"CORRUPT"}
 	}
-	reason := alarms.worst(query["exclude"])
+	reason := worstAlarm(alarms, query["exclude"])
 	alarmed := reason != ""
 	if !alarmed && query.Get("serializable") != "true" {
 		reason = h.whyNotServing(r.Context())
 	}
-	if h.Observer != nil {
-		h.Observer.Health(reason == "")
-	}
+	h.Observer.Health(reason == "")
 	healthy := strconv.FormatBool(reason == "")
 	body := `{"health": "` + healthy + `"}` // etcd 2.3's, which scripts compare byte for byte
 	switch {
@@ -106,9 +96,9 @@ func (h *Health) whyNotServing(ctx context.Context) string {
 	return ""
 }
 
-// worst is the reason for the alarm that makes this member unhealthy, "" if there is none but those
+// worstAlarm is the reason for the alarm that makes this member unhealthy, "" if there is none but those
 // excluded.
-func (a Alarms) worst(excluded []string) string {
+func worstAlarm(a health.Alarms, excluded []string) string {
 	switch {
 	case (a.Quarantine != nil || a.Corrupt) && !slices.Contains(excluded, "CORRUPT"):
 		return "ALARM CORRUPT"

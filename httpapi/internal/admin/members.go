@@ -15,7 +15,6 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
 	"pando/internal/conn/failover"
 	"pando/store"
 	"pando/urls"
@@ -25,11 +24,15 @@ import (
 type Members struct {
 	Server interface {
 		member
+		LastLeader() uint64
+		CatchingUp() bool
+		AwaitMemberList(ctx context.Context, patience time.Duration) error
+		ListedMembers() []store.Member
+		MemberRole(id uint64) string
 		AddMember(ctx context.Context, peerURLs []string) (store.Member, error)
 		UpdateMember(ctx context.Context, id uint64, peerURLs []string) error
 		RemoveMember(ctx context.Context, id uint64) error
 	}
-	RoleOf    func(id uint64) string // nil if all members vote
 	Gate      *gate.Gate
 	ClusterID uint64
 }
@@ -79,20 +82,11 @@ func (ms *Members) countChange(_ http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-func (ms *Members) all() []store.Member {
-	if lister, ok := ms.Server.(ability.MemberLister[store.Member]); ok {
-		return lister.ListedMembers()
-	}
-	return ms.Server.View().Members()
-}
-
 func (ms *Members) list(w http.ResponseWriter, _ *http.Request) {
 	list := []clientMember{}
-	for _, m := range ms.all() {
+	for _, m := range ms.Server.ListedMembers() {
 		shown := newClientMember(m)
-		if ms.RoleOf != nil {
-			shown.Role = ms.RoleOf(m.ID)
-		}
+		shown.Role = ms.Server.MemberRole(m.ID)
 		list = append(list, shown)
 	}
 	wire.WriteJSON(w, http.StatusOK, struct {
@@ -101,7 +95,7 @@ func (ms *Members) list(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (ms *Members) leader(w http.ResponseWriter, _ *http.Request) {
-	members, leader := ms.all(), ms.Server.Leader()
+	members, leader := ms.Server.ListedMembers(), ms.Server.Leader()
 	i := slices.IndexFunc(members, func(m store.Member) bool { return m.ID == leader })
 	if leader == 0 || i < 0 {
 		wire.WriteMessage(w, http.StatusServiceUnavailable, "During election")
@@ -132,20 +126,15 @@ func (ms *Members) ServeMachines(w http.ResponseWriter, r *http.Request) {
 
 // recommends reports whether this member cannot serve, and another member is the best choice for its clients.
 func (ms *Members) recommends(id uint64) bool {
-	server, ok := ms.Server.(ability.FailoverServer)
-	return ok && server.SendsElsewhere() && server.LastLeader() == id
+	return ms.Server.SendsElsewhere() && ms.Server.LastLeader() == id
 }
 
 // awaitList waits until the member list can lead clients to the cluster. A client that asks
 // for the list before its first request learns from a header that it should use another member.
 func (ms *Members) awaitList(w http.ResponseWriter, r *http.Request) bool {
-	server, ok := ms.Server.(ability.FailoverServer)
-	if !ok {
-		return true
-	}
 	patience, _ := time.ParseDuration(r.Header.Get("X-Pando-Patience")) // 0 for most clients
-	err := server.AwaitMemberList(wire.DetachedContext(r), patience)
-	if server.CatchingUp() {
+	err := ms.Server.AwaitMemberList(wire.DetachedContext(r), patience)
+	if ms.Server.CatchingUp() {
 		w.Header().Set("X-Pando-Catching-Up", "true")
 	}
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/internal/member/outcome"
 	"pando/test/harness/apitest"
 )
 
@@ -126,8 +127,8 @@ func TestRefusedMemberChanges(t *testing.T) {
 		status int
 		answer string
 	}{
-		{&httpapi.MemberError{Status: http.StatusConflict, Message: "etcdserver: peerURL exists"}, 409, `{"message":"etcdserver: peerURL exists"}`},
-		{fmt.Errorf("wrapped: %w", httpapi.NoSuchMember("c1")), 404, `{"message":"No such member: c1"}`},
+		{&wire.MemberError{Status: http.StatusConflict, Message: "etcdserver: peerURL exists"}, 409, `{"message":"etcdserver: peerURL exists"}`},
+		{fmt.Errorf("wrapped: %w", wire.NoSuchMember("c1")), 404, `{"message":"No such member: c1"}`},
 		{context.DeadlineExceeded, 500, `{"message":"Internal Server Error"}`},
 		{errors.New("what only the log is told"), 500, `{"message":"Internal Server Error"}`},
 	} {
@@ -144,7 +145,7 @@ func TestRefusedMemberChanges(t *testing.T) {
 		}
 	}
 	g := apitest.NewRig(t, httpapi.Options{})
-	g.Refusal = httpapi.ErrStopped
+	g.Refusal = outcome.ErrStopped
 	defer func() {
 		if recover() != http.ErrAbortHandler {
 			t.Error("a server that stops answers")

@@ -59,9 +59,7 @@ func (h *Health) ServeProbes(w http.ResponseWriter, r *http.Request) {
 		}
 		found = true
 		err := h.probe(r.Context(), kind, name)
-		if h.Observer != nil {
-			h.Observer.Probed(kind, name, err == nil)
-		}
+		h.Observer.Probed(kind, name, err == nil)
 		if err != nil {
 			failed = true
 			fmt.Fprintf(&said, "[-]%s failed: %v\n", name, err)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"pando/httpapi"
+	"pando/internal/member/health"
 	"pando/test/harness/apitest"
 )
 
@@ -40,19 +41,19 @@ func TestProbes(t *testing.T) {
 
 func TestHealthParameters(t *testing.T) {
 	for _, c := range []struct {
-		alarms     httpapi.Alarms
+		alarms     health.Alarms
 		leaderless bool
 		query      string
 		status     int
 	}{
-		{httpapi.Alarms{}, true, "serializable=false", 503},
-		{httpapi.Alarms{}, true, "serializable=true", 200},
-		{httpapi.Alarms{NoSpace: true}, false, "serializable=true&exclude=CORRUPT", 503},
-		{httpapi.Alarms{NoSpace: true}, false, "exclude=CORRUPT&exclude=NOSPACE", 200},
-		{httpapi.Alarms{NoSpace: true}, true, "exclude=NOSPACE", 503},
-		{httpapi.Alarms{MembersDiffer: true}, false, "", 200},
+		{health.Alarms{}, true, "serializable=false", 503},
+		{health.Alarms{}, true, "serializable=true", 200},
+		{health.Alarms{NoSpace: true}, false, "serializable=true&exclude=CORRUPT", 503},
+		{health.Alarms{NoSpace: true}, false, "exclude=CORRUPT&exclude=NOSPACE", 200},
+		{health.Alarms{NoSpace: true}, true, "exclude=NOSPACE", 503},
+		{health.Alarms{MembersDiffer: true}, false, "", 200},
 	} {
-		r := apitest.NewRig(t, httpapi.Options{Alarms: func() httpapi.Alarms { return c.alarms }})
+		r := apitest.NewRig(t, httpapi.Options{Alarms: func() health.Alarms { return c.alarms }})
 		r.Sick = c.leaderless
 		w := r.Request("GET", "/health?"+c.query, "")
 		if w.Code != c.status || (w.Header().Get("X-Pando-Alarm") != "") != c.alarms.MembersDiffer {
@@ -63,29 +64,29 @@ func TestHealthParameters(t *testing.T) {
 
 func TestHealthBodies(t *testing.T) {
 	for _, c := range []struct {
-		alarms       httpapi.Alarms
+		alarms       health.Alarms
 		leaderless   bool
 		target, body string
 	}{
-		{httpapi.Alarms{}, false, "/health", `{"health": "true"}`},
-		{httpapi.Alarms{}, true, "/health", `{"health": "false"}` + "\n"},
-		{httpapi.Alarms{}, true, "/health?exclude=NOSPACE", `{"health": "false", "reason": "RAFT NO LEADER"}` + "\n"},
-		{httpapi.Alarms{Corrupt: true}, false, "/health", `{"health": "false", "reason": "ALARM CORRUPT"}` + "\n"},
-		{httpapi.Alarms{Corrupt: true}, false, "/health?exclude=CORRUPT", `{"health": "true"}`},
-		{httpapi.Alarms{Corrupt: true}, false, "/readyz/data_corruption", "[-]data_corruption failed: alarm activated: CORRUPT\n\n"},
-		{httpapi.Alarms{Standby: true}, false, "/readyz/non_learner", "[-]non_learner failed: not supported for learner\n\n"},
-		{httpapi.Alarms{Standby: true, Corrupt: true}, true, "/livez", "ok\n"},
-		{httpapi.Alarms{FromEtcd3: true}, false, "/health", `{"health":"true","reason":""}`},
-		{httpapi.Alarms{FromEtcd3: true, EtcdVersion: "3.2.0"}, false, "/health", `{"health": "true"}`},
-		{httpapi.Alarms{FromEtcd3: true, EtcdVersion: "3.3.0"}, false, "/health", `{"health":"true"}`},
-		{httpapi.Alarms{FromEtcd3: true, EtcdVersion: "3.4.0"}, false, "/health", `{"health":"true"}`},
-		{httpapi.Alarms{FromEtcd3: true, EtcdVersion: "3.5.0"}, false, "/health", `{"health":"true","reason":""}`},
-		{httpapi.Alarms{FromEtcd3: true, EtcdVersion: "3.10.0"}, false, "/health", `{"health":"true","reason":""}`},
-		{httpapi.Alarms{FromEtcd3: true, EtcdVersion: "3.4.0"}, true, "/health", `{"health":"false","reason":"RAFT NO LEADER"}` + "\n"},
-		{httpapi.Alarms{FromEtcd3: true}, true, "/health", `{"health":"false","reason":"RAFT NO LEADER"}` + "\n"},
-		{httpapi.Alarms{FromEtcd3: true, NoSpace: true}, false, "/health", `{"health":"false","reason":"ALARM NOSPACE"}` + "\n"},
+		{health.Alarms{}, false, "/health", `{"health": "true"}`},
+		{health.Alarms{}, true, "/health", `{"health": "false"}` + "\n"},
+		{health.Alarms{}, true, "/health?exclude=NOSPACE", `{"health": "false", "reason": "RAFT NO LEADER"}` + "\n"},
+		{health.Alarms{Corrupt: true}, false, "/health", `{"health": "false", "reason": "ALARM CORRUPT"}` + "\n"},
+		{health.Alarms{Corrupt: true}, false, "/health?exclude=CORRUPT", `{"health": "true"}`},
+		{health.Alarms{Corrupt: true}, false, "/readyz/data_corruption", "[-]data_corruption failed: alarm activated: CORRUPT\n\n"},
+		{health.Alarms{Standby: true}, false, "/readyz/non_learner", "[-]non_learner failed: not supported for learner\n\n"},
+		{health.Alarms{Standby: true, Corrupt: true}, true, "/livez", "ok\n"},
+		{health.Alarms{FromEtcd3: true}, false, "/health", `{"health":"true","reason":""}`},
+		{health.Alarms{FromEtcd3: true, EtcdVersion: "3.2.0"}, false, "/health", `{"health": "true"}`},
+		{health.Alarms{FromEtcd3: true, EtcdVersion: "3.3.0"}, false, "/health", `{"health":"true"}`},
+		{health.Alarms{FromEtcd3: true, EtcdVersion: "3.4.0"}, false, "/health", `{"health":"true"}`},
+		{health.Alarms{FromEtcd3: true, EtcdVersion: "3.5.0"}, false, "/health", `{"health":"true","reason":""}`},
+		{health.Alarms{FromEtcd3: true, EtcdVersion: "3.10.0"}, false, "/health", `{"health":"true","reason":""}`},
+		{health.Alarms{FromEtcd3: true, EtcdVersion: "3.4.0"}, true, "/health", `{"health":"false","reason":"RAFT NO LEADER"}` + "\n"},
+		{health.Alarms{FromEtcd3: true}, true, "/health", `{"health":"false","reason":"RAFT NO LEADER"}` + "\n"},
+		{health.Alarms{FromEtcd3: true, NoSpace: true}, false, "/health", `{"health":"false","reason":"ALARM NOSPACE"}` + "\n"},
 	} {
-		r := apitest.NewRig(t, httpapi.Options{Alarms: func() httpapi.Alarms { return c.alarms }})
+		r := apitest.NewRig(t, httpapi.Options{Alarms: func() health.Alarms { return c.alarms }})
 		if r.Sick = c.leaderless; r.Sick {
 			r.LeaderID = 0
 		}

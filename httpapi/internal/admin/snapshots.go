@@ -12,7 +12,6 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
 )
 
 // Snapshots serves /v2/snapshot.
@@ -29,6 +28,7 @@ type Snapshot interface {
 	io.Closer
 	Index() uint64
 	Size() int64
+	Outgrown() bool
 }
 
 // unixClient is the address of all clients that come through a unix socket.
@@ -65,9 +65,7 @@ func (s *Snapshots) Serve(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	if b, ok := b.(ability.GrowingBackup); ok {
-		defer s.Gate.Budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
-	}
+	defer s.Gate.Budget.Account(r.Context()).CutWhen("it reads a backup too slowly", b.Outgrown)()
 	w, release := s.Gate.Pin(w, r, v, "/", b.Size())
 	defer release()
 	if _, err := b.WriteTo(&paced{w: w}); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"pando/etcdversion"
 	"pando/httpapi/internal/wire"
+	"pando/store"
 )
 
 // notDecided is the cluster's version before the first election.
@@ -15,7 +16,7 @@ const notDecided = "not_decided"
 
 // Version answers on both ports, at any time: docs/dev/spec/cluster.md, section 5. A client port that serves the v3 API, too,
 // says the version of that: programs choose by it how they speak v3, and those of v2 do not ask.
-func Version(s member, v3 func() string) http.HandlerFunc {
+func Version(s interface{ View() *store.View }, v3 func() string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		server, cluster := etcdversion.Server, s.View().ClusterVersion()
 		if v3 != nil && v3() != "" {

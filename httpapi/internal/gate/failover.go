@@ -12,15 +12,9 @@ import (
 	"pando/internal/wait"
 )
 
-// SendsElsewhere reports whether a client that this member refuses should try another member.
-func (g *Gate) SendsElsewhere() bool {
-	server, ok := g.Server.(ability.FailoverServer)
-	return ok && server.SendsElsewhere()
-}
-
 // FailOver is called before a failure is written. It makes the client leave a member that cannot serve.
 func (g *Gate) FailOver(w http.ResponseWriter, r *http.Request, failure *wire.Failure) {
-	if failure.Status == http.StatusServiceUnavailable && g.SendsElsewhere() {
+	if failure.Status == http.StatusServiceUnavailable && g.Server.SendsElsewhere() {
 		failover.Force(w.Header(), r)
 	}
 }
@@ -29,17 +23,11 @@ func (g *Gate) FailOver(w http.ResponseWriter, r *http.Request, failure *wire.Fa
 // given up. Some clients close their side right after the request, and still read the response.
 const leastClientTimeout = 200 * time.Millisecond
 
-// CutOff reports whether a write would wait at this member for a leader.
-func (g *Gate) CutOff() bool {
-	server, ok := g.Server.(ability.FailoverServer)
-	return ok && server.CutOff()
-}
-
 // WriteContext returns the context in which a write is proposed. At a member that is cut off, the
 // context ends when the client gives up, so that a write which is still queued is dropped. The caller
 // must not use w until it has called done.
 func (g *Gate) WriteContext(w http.ResponseWriter, r *http.Request) (ctx context.Context, done func()) {
-	if !g.CutOff() {
+	if !g.Server.CutOff() {
 		return wire.DetachedContext(r), func() {}
 	}
 	attended, cancel := context.WithCancel(wire.DetachedContext(r))

@@ -25,6 +25,8 @@ type Server interface {
 	WaitReady(ctx context.Context) error
 	ReadBarrier(ctx context.Context) error
 	Leader() uint64
+	CutOff() bool
+	SendsElsewhere() bool
 }
 
 // Gate checks the requests of one client port. Any goroutine may use it.

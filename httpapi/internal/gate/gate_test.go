@@ -11,6 +11,7 @@ import (
 
 	"pando/httpapi"
 	"pando/httpapi/internal/gate"
+	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
 	"pando/store"
 	"pando/test/harness/apitest"
@@ -19,7 +20,7 @@ import (
 // Before the log has been replayed nobody knows whether authentication is enabled: nothing may be changed.
 func TestNothingIsChangedBeforeTheReplay(t *testing.T) {
 	g := apitest.NewRig(t, httpapi.Options{})
-	g.NotReady = &httpapi.Failure{Status: http.StatusInternalServerError, Cause: "not yet"}
+	g.NotReady = &wire.Failure{Status: http.StatusInternalServerError, Cause: "not yet"}
 	for _, c := range []struct{ method, target string }{
 		{"POST", "/v2/members"}, {"DELETE", "/v2/members/c1"}, {"PUT", "/v2/auth/enable"}, {"GET", "/v2/auth/enable"},
 		{"DELETE", "/v2/auth/users/u"}, {"GET", "/v2/auth/roles"}, {"PUT", "/v2/keys/k"},

@@ -66,7 +66,7 @@ func TestNoConditionIsIgnored(t *testing.T) {
 		{"POST keys/d?value=1", "", multipart, 400},
 		{"GET keys/d?prevTag=x", "", "", 400},
 	} {
-		g := apitest.NewTxnRig(t)
+		g := apitest.NewRig(t, httpapi.Options{})
 		plant(g) // "a" has index 4
 		method, target, _ := strings.Cut(c.request, " ")
 		r := httptest.NewRequest(method, "/v2/"+target, strings.NewReader(c.body))

@@ -12,6 +12,7 @@ import (
 	"pando/internal/history/tracing"
 	"pando/internal/member/clock"
 	"pando/internal/member/outcome"
+	"pando/internal/txn"
 	"pando/slowlog"
 	"pando/store"
 )
@@ -20,7 +21,10 @@ import (
 type member interface {
 	Do(ctx context.Context, c store.Command) (store.Result, error)
 	DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error
+	Transact(context.Context, txn.Ops) (txn.Result, error)
+	MaxTxnOps() int
 	Crowded() bool
+	Led() context.Context
 	ReadBarrier(ctx context.Context) error
 	WaitReady(ctx context.Context) error
 	View() *store.View

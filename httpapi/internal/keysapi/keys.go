@@ -95,7 +95,7 @@ func (q *request) mustWait(v *store.View, refusal error) bool {
 	}
 	switch q.kind {
 	case kindWrite:
-		return q.ttl.outdates(&q.cmd) || q.gate.CutOff() // it needs the agreed time, or a leader
+		return q.ttl.outdates(&q.cmd) || q.gate.Server.CutOff() // it needs the agreed time, or a leader
 	case kindRead:
 		return q.mayTakeLong(v)
 	case kindRawRead:

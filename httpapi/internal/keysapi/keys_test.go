@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"pando/httpapi"
+	"pando/httpapi/internal/wire"
+	"pando/internal/member/outcome"
 	"pando/test/harness/apitest"
 )
 
@@ -107,9 +109,9 @@ func TestFailuresAreError300(t *testing.T) {
 		status int
 		cause  string
 	}{
-		{&httpapi.Failure{Status: 500, Cause: "etcdserver: request timed out"}, 500, "etcdserver: request timed out"},
-		{&httpapi.Failure{Status: 503, Cause: "etcdserver: too many requests"}, 503, "etcdserver: too many requests"},
-		{fmt.Errorf("wrapped: %w", &httpapi.Failure{Status: 503, Cause: "inner"}), 503, "inner"},
+		{&wire.Failure{Status: 500, Cause: "etcdserver: request timed out"}, 500, "etcdserver: request timed out"},
+		{&wire.Failure{Status: 503, Cause: "etcdserver: too many requests"}, 503, "etcdserver: too many requests"},
+		{fmt.Errorf("wrapped: %w", &wire.Failure{Status: 503, Cause: "inner"}), 503, "inner"},
 		{errors.New("unforeseen"), 500, "unforeseen"},
 	} {
 		g.Fail = c.err
@@ -128,7 +130,7 @@ func TestFailuresAreError300(t *testing.T) {
 
 func TestAStoppedServerCutsConnections(t *testing.T) {
 	g := apitest.NewRig(t, httpapi.Options{})
-	g.Fail = httpapi.ErrStopped
+	g.Fail = outcome.ErrStopped
 	defer func() {
 		if p := recover(); p != http.ErrAbortHandler {
 			t.Error(p)

@@ -5,25 +5,16 @@ import (
 	"net/http"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
 )
 
 // errNoLeader refuses what only a member with a leader can answer. Proxies and clients know the text.
 var errNoLeader = &wire.Failure{Status: http.StatusServiceUnavailable, Cause: "etcdserver: no leader"}
 
-// led returns a context that ends when the member has long had no leader.
-func (h *Handler) led() context.Context {
-	if s, ok := h.server.(ability.LedServer); ok {
-		return s.Led()
-	}
-	return context.Background()
-}
-
 // ledFor returns the context with which a watch ends. Heartbeats tell a client that its watch is
 // current, and a member without a leader cannot know that. Other watches wait there, as in etcd.
 func (h *Handler) ledFor(a *additions) context.Context {
 	if a.heartbeat > 0 {
-		return h.led()
+		return h.server.Led()
 	}
 	return context.Background()
 }

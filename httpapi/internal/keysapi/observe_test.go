@@ -14,7 +14,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"pando/httpapi"
+	"pando/httpapi/internal/wire"
 	"pando/internal/logs/logmark"
+	"pando/internal/member/outcome"
 	"pando/slowlog"
 	"pando/store"
 	"pando/test/harness/apitest"
@@ -28,7 +30,7 @@ type slowServer struct {
 
 func (s *slowServer) Do(ctx context.Context, c store.Command) (store.Result, error) {
 	*s.clock = s.clock.Add(3 * time.Second)
-	*httpapi.TimingOf(ctx) = httpapi.Timing{Queue: time.Second, Commit: 1500 * time.Millisecond, Apply: 500 * time.Millisecond}
+	*ctx.Value(outcome.TimingKey{}).(*outcome.Timing) = outcome.Timing{Queue: time.Second, Commit: 1500 * time.Millisecond, Apply: 500 * time.Millisecond}
 	return s.Member.Do(ctx, c)
 }
 
@@ -81,7 +83,7 @@ func (expiring) Do(ctx context.Context, _ store.Command) (store.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Millisecond)
 	defer cancel()
 	<-ctx.Done()
-	return store.Result{}, &httpapi.Failure{Status: http.StatusInternalServerError, Cause: "etcdserver: request timed out"}
+	return store.Result{}, &wire.Failure{Status: http.StatusInternalServerError, Cause: "etcdserver: request timed out"}
 }
 
 // A timeout passes in a goroutine of its own, which still has the context of a command in its hands when that has been answered.

@@ -112,7 +112,7 @@ func (q *request) rawNeedsQuorum(v *store.View) bool {
 func (q *request) readRaw(v *store.View) (err error) {
 	path, waits := q.cmd.Path, q.kind == kindRawWait
 	if q.rawNeedsQuorum(v) {
-		if waits && q.led().Err() != nil {
+		if waits && q.server.Led().Err() != nil {
 			return errNoLeader
 		}
 		v, err = q.quorumView()

@@ -169,7 +169,7 @@ func TestRawBehindTheClientsTag(t *testing.T) {
 	if w := doRaw(g, "GET /k", `If-Match: "7"`); w.Body.String() != "latest" {
 		t.Errorf("If-Match on a lagging member: %d %s", w.Code, w.Body)
 	}
-	g.Fail = &httpapi.Failure{Status: http.StatusServiceUnavailable}
+	g.Fail = &wire.Failure{Status: http.StatusServiceUnavailable}
 	for _, w := range []*httptest.ResponseRecorder{doRaw(g, "GET /k", `If-None-Match: "99"`), doRaw(g, "HEAD /k?quorum=true")} {
 		if w.Code != 503 {
 			t.Errorf("without a quorum: %d %s", w.Code, w.Body)

@@ -114,7 +114,7 @@ func (k *keyWait) answerIfDue(w http.ResponseWriter, wake func()) (done bool) {
 		k.watcher = nil // so that the next call looks at the key again
 		return false
 	case changed != nil || err != nil:
-	case k.led().Err() != nil:
+	case k.server.Led().Err() != nil:
 		err = errNoLeader
 	case !k.expired.Load():
 		return false

@@ -38,7 +38,7 @@ type transaction struct {
 	replaced int64 // View.Replaced from before the transaction
 }
 
-// ServeTxn serves /v2/txn. The member has to be a txn.Transactor.
+// ServeTxn serves /v2/txn.
 func (h *Handler) ServeTxn(w http.ResponseWriter, r *http.Request) {
 	t := &transaction{h: h, w: w, r: r, progress: progress{started: h.Now()}}
 	f := parse.NewForm(h.Bodies, h.gate.Budget)
@@ -75,7 +75,7 @@ func (t *transaction) parse(f *parse.Form) error {
 	now := h.Now()
 	t.exact, t.parsed = a.exact, now.Sub(t.started)
 	t.ttl.at, t.ttl.agreed = h.Clock.At(now)
-	if t.Transaction, err = parse.Txn(text, h.server.(txn.Transactor).MaxTxnOps(), t.ttl.at); err != nil {
+	if t.Transaction, err = parse.Txn(text, h.server.MaxTxnOps(), t.ttl.at); err != nil {
 		return err
 	}
 	elements, err := t.CheckKeys(h.KeyBytes)
@@ -121,7 +121,7 @@ func (t *transaction) execute() error {
 	} else {
 		ctx, done := h.gate.WriteContext(t.w, t.r)
 		timed := &timingContext{Context: traffic.WithClient(ctx, t.client)}
-		t.result, err = h.server.(txn.Transactor).Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
+		t.result, err = h.server.Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
 			_, err := t.authorize()
 			return err
 		}}, t.Ops)

@@ -16,6 +16,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"pando/httpapi"
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
@@ -78,7 +79,7 @@ func doAlone(g *apitest.Rig, op testOp) *httptest.ResponseRecorder {
 // twin on which one has failed is replaced by one that never saw them.
 func TestTxnIsItsRequests(outer *testing.T) {
 	property.Check(outer, func(t *rapid.T) {
-		g, twin := apitest.NewTxnRig(outer), apitest.NewTxnRig(outer)
+		g, twin := apitest.NewRig(outer, httpapi.Options{}), apitest.NewRig(outer, httpapi.Options{})
 		var kept []testOp
 		for _, ops := range rapid.SliceOfN(rapid.SliceOfN(genOp, 1, 5), 4, 12).Draw(t, "transactions") {
 			body, _ := json.Marshal(map[string]any{"ops": ops})
@@ -87,7 +88,7 @@ func TestTxnIsItsRequests(outer *testing.T) {
 			if status == 200 {
 				kept = append(kept, ops...)
 			} else {
-				twin = apitest.NewTxnRig(outer)
+				twin = apitest.NewRig(outer, httpapi.Options{})
 				oneByOne(twin, kept)
 			}
 			if got.Code != status || got.Body.String() != want+"\n" || got.Header().Get("X-Etcd-Index") != wire.Decimal(twin.View().Index) {
@@ -187,7 +188,7 @@ func wholeTxn(body string) string {
 
 func TestTxnBodies(t *testing.T) {
 	for _, c := range txnCases {
-		g := apitest.NewTxnRig(t)
+		g := apitest.NewRig(t, httpapi.Options{})
 		g.Request("PUT", wire.KeysRoute+"/d/k", "value=v")
 		w := g.Request("POST", wire.TxnRoute+"?encoding=base64", wholeTxn(c.body))
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.want) || w.Code != 200 && g.View().Index != 4 {
@@ -202,7 +203,7 @@ func FuzzTxn(f *testing.F) {
 		f.Add(wholeTxn(c.body))
 	}
 	f.Fuzz(func(t *testing.T, body string) {
-		g := apitest.NewTxnRig(t)
+		g := apitest.NewRig(t, httpapi.Options{})
 		w := g.Request("POST", wire.TxnRoute, body)
 		if w.Code >= 500 || !json.Valid(w.Body.Bytes()) || w.Code != 200 && g.View().Index != 3 {
 			t.Fatal(w.Code, w.Body)
@@ -230,7 +231,7 @@ func FuzzTxn(f *testing.F) {
 func TestTagsTellStatesApart(outer *testing.T) {
 	ttlOfDirectory := regexp.MustCompile(`"dir":true,"expiration":"[^"]*","ttl":\d+`)
 	property.Check(outer, func(t *rapid.T) {
-		g, states, tags := apitest.NewTxnRig(outer), map[string]string{}, map[string]string{}
+		g, states, tags := apitest.NewRig(outer, httpapi.Options{}), map[string]string{}, map[string]string{}
 		for _, op := range rapid.SliceOfN(genOp, 20, 60).Draw(t, "ops") {
 			doAlone(g, op)
 			tag := g.Request("GET", wire.KeysRoute+"/a?tag=true", "").Header().Get("ETag")
@@ -257,7 +258,7 @@ func TestTagsTellStatesApart(outer *testing.T) {
 }
 
 func TestIfNoneMatchOfADirectory(t *testing.T) {
-	g := apitest.NewTxnRig(t)
+	g := apitest.NewRig(t, httpapi.Options{})
 	g.Request("PUT", wire.KeysRoute+"/d/k", "value=v")
 	get := func(query string) *httptest.ResponseRecorder {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", wire.KeysRoute+"/d?"+query, nil)

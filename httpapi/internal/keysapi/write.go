@@ -60,7 +60,7 @@ func (q *request) isHeld(w ability.HoldingWriter) bool {
 		return true
 	}
 	shortWrites := w.OnlyWrites() && q.r.ContentLength <= maxHeld
-	return shortWrites && q.server.Crowded() && !q.gate.CutOff()
+	return shortWrites && q.server.Crowded() && !q.gate.Server.CutOff()
 }
 
 // writeAgain carries out a write that a change of the rules has overtaken, if the new rules allow it.

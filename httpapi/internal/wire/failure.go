@@ -18,15 +18,16 @@ const (
 	CauseCredentials = "Insufficient credentials"
 )
 
-// Failure is v2's error 300. It is released as httpapi.Failure, which documents the fields.
+// Failure is v2's error 300: a timeout or a refusal that the store had no part in. The etcd index of
+// the response is 0 (docs/dev/spec/keys.md, section 11).
 type Failure struct {
-	Status int
-	Cause  string
+	Status int    // 500 if the outcome is not known, 503 if nothing was proposed
+	Cause  string // is shown to the client
 }
 
 func (f *Failure) Error() string { return f.Cause }
 
-// MemberError is a refused change of the membership. It is released as httpapi.MemberError.
+// MemberError is a refused change of the membership.
 type MemberError struct {
 	Status  int
 	Message string

@@ -1,7 +1,7 @@
-// Package ability has the optional methods that the parts of a server find on each other by
-// type assertion, because the released interfaces between them cannot grow. A missing method would
-// switch its feature off silently. So both sides name these types, and each implementer has the
-// compiler check its methods with a blank variable.
+// Package ability has the optional methods of connections, handlers, bodies and responses. Their
+// interfaces belong to packages net and net/http, so these methods are found by type assertion. A
+// missing method would switch its feature off silently. So both sides name these types, and each
+// implementer has the compiler check its methods with a blank variable.
 package ability
 
 import (
@@ -10,13 +10,6 @@ import (
 	"net/http"
 	"time"
 )
-
-// LedServer is an httpapi.Server that knows when it is cut off from the cluster.
-type LedServer interface {
-	// Led returns a context that ends when there has been no leader for longer than an election.
-	// The server then wakes all v2 watchers, so that a waiting request need not listen to the context.
-	Led() context.Context
-}
 
 // FailoverServer is an httpapi.Server or a v3.Member that knows when another member would serve its clients better.
 type FailoverServer interface {
@@ -32,10 +25,6 @@ type FailoverServer interface {
 	// shortens the wait for the client URLs of a new cluster, for a client that would give up sooner.
 	AwaitMemberList(ctx context.Context, patience time.Duration) error
 }
-
-// MemberLister is an httpapi.Server that knows the names of founders which have not started. M is
-// store.Member, which belongs to a higher layer.
-type MemberLister[M any] interface{ ListedMembers() []M }
 
 // SpaceAsker is a v3.Member that can ask the other members whether their databases need a compaction.
 type SpaceAsker interface {
@@ -129,12 +118,6 @@ type InstantHandler interface {
 	// Instant reports whether a GET is worth trying. MayWait is false then: the handler answers, or
 	// calls Decline. It neither parks the response nor closes the connection.
 	Instant(*http.Request) bool
-}
-
-// GrowingBackup is an httpapi.Backup that keeps the v3 database from reusing space.
-type GrowingBackup interface {
-	// Outgrown reports whether the backup has to be given up.
-	Outgrown() bool
 }
 
 // ClosedTeller is a connection that can be followed after it was hijacked.

@@ -28,6 +28,12 @@ func (o *Observer) Route(name string) func(string, int, time.Duration) {
 // KeyV2 implements httpapi.Observer.
 func (o *Observer) KeyV2(string) {}
 
+// Health implements httpapi.Observer.
+func (o *Observer) Health(bool) {}
+
+// Probed implements httpapi.Observer.
+func (o *Observer) Probed(string, string, bool) {}
+
 // Slow implements httpapi.Observer.
 func (o *Observer) Slow() {
 	o.mu.Lock()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pando/eventhistory"
-	"pando/httpapi"
+	"pando/internal/member/outcome"
 	"pando/internal/txn"
 	"pando/store"
 )
@@ -74,10 +74,10 @@ func (s *Member) Do(_ context.Context, c store.Command) (store.Result, error) {
 }
 
 // DoThen implements httpapi.Server.
-func (s *Member) DoThen(c store.Command, then func(store.Result, httpapi.Timing, error)) error {
+func (s *Member) DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error {
 	r, err := s.Do(context.Background(), c)
 	if err == nil {
-		go then(r, httpapi.Timing{}, nil)
+		go then(r, outcome.Timing{}, nil)
 	}
 	return err
 }
@@ -116,6 +116,30 @@ func (s *Member) MemberID() uint64 { return 0xc1 }
 
 // Leader implements httpapi.Server.
 func (s *Member) Leader() uint64 { return s.LeaderID }
+
+// LastLeader implements httpapi.Server.
+func (s *Member) LastLeader() uint64 { return s.LeaderID }
+
+// Led implements httpapi.Server.
+func (s *Member) Led() context.Context { return context.Background() }
+
+// CutOff implements httpapi.Server.
+func (s *Member) CutOff() bool { return false }
+
+// CatchingUp implements httpapi.Server.
+func (s *Member) CatchingUp() bool { return false }
+
+// SendsElsewhere implements httpapi.Server.
+func (s *Member) SendsElsewhere() bool { return false }
+
+// AwaitMemberList implements httpapi.Server.
+func (s *Member) AwaitMemberList(context.Context, time.Duration) error { return nil }
+
+// ListedMembers implements httpapi.Server.
+func (s *Member) ListedMembers() []store.Member { return s.View().Members() }
+
+// MemberRole implements httpapi.Server.
+func (s *Member) MemberRole(uint64) string { return "" }
 
 // Healthy implements httpapi.Server.
 func (s *Member) Healthy() bool { return !s.Sick }
@@ -158,14 +182,11 @@ func (s *Member) Batch(commands ...store.Command) {
 	s.Store.Notify()
 }
 
-// Transacting is a lone member with transactions, which pass through their encoding.
-type Transacting struct{ *Member }
+// MaxTxnOps implements httpapi.Server.
+func (*Member) MaxTxnOps() int { return 8 }
 
-// MaxTxnOps implements txn.Transactor.
-func (Transacting) MaxTxnOps() int { return 8 }
-
-// Transact implements txn.Transactor.
-func (s Transacting) Transact(_ context.Context, ops txn.Ops) (txn.Result, error) {
+// Transact implements httpapi.Server. The operations pass through their encoding.
+func (s *Member) Transact(_ context.Context, ops txn.Ops) (txn.Result, error) {
 	_, ops, err := txn.Unmarshal(ops.Marshal(1))
 	s.index++
 	defer s.Store.Publish(s.index, 1)

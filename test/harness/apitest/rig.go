@@ -39,12 +39,6 @@ func NewRig(t testing.TB, o httpapi.Options) *Rig {
 	return &Rig{Member: s, Handler: httpapi.New(s, o), Users: o.Auth}
 }
 
-// NewTxnRig returns a Rig that also serves transactions.
-func NewTxnRig(t testing.TB) *Rig {
-	s := NewMember(t, store.Options{Now: Now})
-	return &Rig{Member: s, Handler: httpapi.New(Transacting{Member: s}, httpapi.Options{Now: Now})}
-}
-
 // NewAuthRig has authentication enabled, root:rpw, and u:upw, who may read and write what begins with /u. Guests may read
 // /open.
 func NewAuthRig(t testing.TB) *Rig {
