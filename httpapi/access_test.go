@@ -17,6 +17,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
+	"pando/raft"
 	"pando/store"
 	"pando/test/harness/apitest"
 	"pando/test/harness/must"
@@ -39,6 +40,10 @@ var errUnchanging = &wire.Failure{Status: http.StatusTeapot}
 
 func (unchanging) Do(context.Context, store.Command) (store.Result, error) {
 	return store.Result{}, errUnchanging
+}
+
+func (unchanging) Write(context.Context, store.Command, *access.Admission) (store.Result, raft.Timing, error) {
+	return store.Result{}, raft.Timing{}, errUnchanging
 }
 
 // mayRequest is the table of docs/reference/security.md, written independently of package access.

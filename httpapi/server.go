@@ -23,26 +23,29 @@ import (
 	"pando/internal/host/memory"
 	"pando/internal/member/clock"
 	"pando/internal/member/health"
-	"pando/internal/member/outcome"
 	"pando/internal/txn"
+	"pando/raft"
 	"pando/store"
 )
 
 // Server is the member that answers: what the API needs of replication and of the store. Every method may be called from
-// any goroutine. The errors of Do, ReadBarrier and WaitReady are those of package outcome or of ctx; none of them takes longer than the
+// any goroutine. The errors of Write, ReadBarrier and WaitReady are those of package outcome or of ctx; none of them takes longer than the
 // request timeout, with whatever ctx.
 type Server interface {
-	// Do sends a command through the log and returns what applying it gave. The command needs no ID. The request timeout
+	// Write sends a command through the log and returns what applying it gave. The command needs no ID. The request timeout
 	// is kept here.
+	Write(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error)
+	// Do is Write with the admission that ctx has.
 	Do(ctx context.Context, c store.Command) (store.Result, error)
-	// DoThen is Do for a caller that does not wait: it holds its response, and the command goes on its way when package front
+	// WriteThen is Write for a caller that does not wait: it holds its response, and the command goes on its way when package front
 	// says so. then is called with the outcome, by any goroutine, and must not wait either; after an error it is not called.
-	DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error
-	// Transact is Do for a transaction with writes.
-	Transact(context.Context, txn.Ops) (txn.Result, error)
+	// by has to stay valid until then.
+	WriteThen(c store.Command, by *access.Admission, then func(store.Result, raft.Timing, error)) error
+	// Transact is Write for a transaction with writes.
+	Transact(ctx context.Context, ops txn.Ops, by *access.Admission) (txn.Result, raft.Timing, error)
 	// MaxTxnOps is how many operations a transaction may have.
 	MaxTxnOps() int
-	// Crowded says whether commands come several at a time: then DoThen takes less than Do.
+	// Crowded says whether commands come several at a time: then WriteThen takes less than Write.
 	Crowded() bool
 	// ReadBarrier returns when View shows every write that was acknowledged before the call.
 	ReadBarrier(ctx context.Context) error

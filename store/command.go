@@ -35,11 +35,6 @@ type Command struct {
 	// OpensV3 marks the entry after which the log holds requests of etcd's v3 API. It is a PUT of the cluster's version,
 	// and to etcd nothing else. Pandos that know no v3 stop at it instead of passing over what follows.
 	OpensV3 bool
-	// AsOf is not part of the entry. It is the log index of the state that admitted a client's
-	// command, which is proposed only while the rules of that state hold. 0 stands for no condition.
-	AsOf uint64
-	// Caller is not part of the entry either. It tells the proposer whose command this is; nil if unknown.
-	Caller any
 }
 
 // The methods of a Command, as they stand in the log.

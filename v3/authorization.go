@@ -60,7 +60,7 @@ func (a *authorizer) tryUnary(ctx context.Context, request any, info *grpc.Unary
 			return err
 		}
 		// A read may show a later state than the one that authorized it.
-		return cmp.Or(a.stillAuthorized(admission), a.guardShares(ctx, request), err)
+		return cmp.Or(a.stillAuthorized(&admission.Admission), a.guardShares(ctx, request), err)
 	})
 	return answer, err
 }
@@ -79,14 +79,14 @@ func (a *authorizer) authorizeStream(server any, stream grpc.ServerStream, info 
 			defer placed.close()
 			stream = placed
 		}
-		return method(server, authorizedStream{streamWith{stream, admission.Context}, a, admission})
+		return method(server, authorizedStream{streamWith{stream, admission.Context}, a, &admission.Admission})
 	})
 }
 
 // admission authorizes a call, and returns the context in which it can be authorized again.
-func (a *authorizer) admission(ctx context.Context, method string, request any) (*access.Admission, error) {
+func (a *authorizer) admission(ctx context.Context, method string, request any) (*access.Context, error) {
 	if access.ClassOf(method, request) == access.Public {
-		return &access.Admission{Context: ctx}, nil // without a condition
+		return &access.Context{Context: ctx}, nil // without a condition
 	}
 	if err := a.awaitState(ctx, method, request); err != nil {
 		return nil, asStatus(err)
@@ -100,7 +100,7 @@ func (a *authorizer) admission(ctx context.Context, method string, request any) 
 		}
 		return err
 	}
-	return &access.Admission{Context: authorized, At: at, Decide: decide}, err
+	return &access.Context{Context: authorized, Admission: access.Admission{At: at, Decide: decide}}, err
 }
 
 // awaitState waits until the member knows whether there are passwords. It refuses calls for keys

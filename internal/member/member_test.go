@@ -11,6 +11,7 @@ import (
 
 	"pando/internal/guard/access"
 	"pando/internal/member/outcome"
+	"pando/raft"
 	"pando/store"
 	"pando/test/harness/inprocess"
 )
@@ -21,8 +22,7 @@ func put(value string) store.Command {
 
 func TestWritesSurviveARestart(t *testing.T) {
 	m := inprocess.Serving(t)
-	var took outcome.Timing
-	r, err := m.Do(context.WithValue(t.Context(), outcome.TimingKey{}, &took), put("1"))
+	r, took, err := m.Write(t.Context(), put("1"), &access.Admission{})
 	if err != nil || r.Err != nil || !m.Has("/1/a") || took.Commit <= 0 {
 		t.Fatalf("result %+v, error %v, timing %+v", r, err, took)
 	}
@@ -88,7 +88,26 @@ func TestOnlyUTF8BesideEtcd(t *testing.T) {
 	m.Compat.Hear("3.5.13")
 	_, err := m.Do(t.Context(), put("\xff"))
 	inprocess.Refused(t, err, outcome.Invalid, "UTF-8")
-	inprocess.Refused(t, m.DoThen(put("\xff"), nil), outcome.Invalid, "UTF-8")
+	inprocess.Refused(t, m.WriteThen(put("\xff"), &access.Admission{}, nil), outcome.Invalid, "UTF-8")
+}
+
+func TestOvertakenWriteThatCannotBeDecidedAgainIsOutdated(t *testing.T) {
+	m := inprocess.Serving(t)
+	by := &access.Admission{At: m.View().RaftIndex}
+	_, err := m.Do(t.Context(), store.Command{Method: store.MethodDelete, Path: "/2/roles/r"})
+	inprocess.Must(t, err)
+	if _, _, err := m.Write(t.Context(), put("1"), by); !errors.Is(err, access.ErrOutdated) {
+		t.Errorf("a write that waits: %v", err)
+	}
+	held := make(chan error, 1)
+	inprocess.Must(t, m.WriteThen(put("1"), by, func(_ store.Result, _ raft.Timing, err error) { held <- err }))
+	m.Drive()
+	if err := <-held; !errors.Is(err, access.ErrOutdated) {
+		t.Errorf("a held write: %v", err)
+	}
+	if m.Has("/1/a") {
+		t.Error("the key was written")
+	}
 }
 
 func TestChangesOfTheRulesTakeTurns(t *testing.T) {
@@ -102,11 +121,11 @@ func TestChangesOfTheRulesTakeTurns(t *testing.T) {
 	var changes sync.WaitGroup
 	for range crowd {
 		changes.Go(func() {
-			overtaken := &access.Admission{Context: t.Context(), At: before, Decide: func() error {
+			overtaken := &access.Admission{At: before, Decide: func() error {
 				decisions.Add(1)
 				return nil
 			}}
-			if _, err := m.Do(overtaken, change); err != nil {
+			if _, _, err := m.Write(t.Context(), change, overtaken); err != nil {
 				t.Error(err)
 			}
 		})

@@ -7,16 +7,18 @@ import (
 	"slices"
 
 	"pando/internal/compat"
+	"pando/internal/guard/access"
 	"pando/internal/history/traffic"
 	"pando/internal/member/outcome"
 	"pando/internal/v3db"
+	"pando/raft"
 	"pando/share"
 	"pando/store"
 )
 
 // beginShare carries out a command of share.Begins: in steps if the directory is large and all
 // members know how.
-func (m *Member) beginShare(ctx context.Context, c store.Command) (store.Result, error) {
+func (m *Member) beginShare(ctx context.Context, c store.Command, by *access.Admission) (store.Result, error) {
 	if err := m.ReadBarrier(ctx); err != nil { // the directory is measured here
 		return store.Result{}, err
 	}
@@ -26,13 +28,14 @@ func (m *Member) beginShare(ctx context.Context, c store.Command) (store.Result,
 	}
 	defer m.Quota.Release(room)
 	if !compat.Published(m.View()).FullShares() || !m.Database().Large(c.Path) {
-		return m.doOnce(ctx, c)
+		result, _, err := m.writeOnce(ctx, c, by)
+		return result, err
 	}
-	result, err := m.doOnce(ctx, share.BeginsInSteps(c.Path, c.PrevValue))
+	result, _, err := m.writeOnce(ctx, share.BeginsInSteps(c.Path, c.PrevValue), by)
 	if err != nil || result.Err != nil {
 		return result, err
 	}
-	if result, err = m.CompleteShare(c.Path, traffic.ClientOf(ctx)); err != nil {
+	if result, err = m.CompleteShare(c.Path, clientOf(ctx, by)); err != nil {
 		cause := fmt.Sprintf("%v. Sharing %s has begun, and goes on as soon as it can", err, c.Path)
 		return result, outcome.New(outcome.InDoubt, cause)
 	}
@@ -41,9 +44,8 @@ func (m *Member) beginShare(ctx context.Context, c store.Command) (store.Result,
 
 // CompleteShare proposes one step after the other until a directory is shared or refused.
 func (m *Member) CompleteShare(dir string, client *traffic.Client) (store.Result, error) {
-	ctx := traffic.WithClient(m.life, client)
 	for m.life.Err() == nil {
-		result, err := m.doOnce(ctx, share.Steps(dir))
+		result, _, err := m.writeOnce(m.life, share.Steps(dir), &access.Admission{Client: client})
 		if err != nil || result.Err != nil || slices.Contains(m.View().CompleteShares(), dir) {
 			return result, err
 		}
@@ -51,18 +53,15 @@ func (m *Member) CompleteShare(dir string, client *traffic.Client) (store.Result
 	return store.Result{}, outcome.ErrStopped
 }
 
-// repeatIfBusy repeats a write that a pending share has refused, and returns any other result as it is.
-func (m *Member) repeatIfBusy(ctx context.Context, c store.Command, result store.Result) (store.Result, error) {
-	if result.Err != share.ErrBusy {
-		return result, nil
-	}
+// writeAfterShare repeats a write that a pending share has refused.
+func (m *Member) writeAfterShare(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error) {
 	if !m.Database().AwaitShare(m.life) {
-		return store.Result{}, outcome.New(outcome.Unavailable, share.ErrBusy.Cause)
+		return store.Result{}, raft.Timing{}, outcome.New(outcome.Unavailable, share.ErrBusy.Cause)
 	}
-	return m.Do(ctx, c)
+	return m.Write(ctx, c, by)
 }
 
-// MayWait reports whether DoThen may wait for the v3 database, to reserve room for the copy of a
+// MayWait reports whether WriteThen may wait for the v3 database, to reserve room for the copy of a
 // key. For a deletion it may have to count keys.
 func (m *Member) MayWait(key string, deletes bool) bool {
 	sharing := m.Machine.Sharing()

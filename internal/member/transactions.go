@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"pando/internal/guard/access"
-	"pando/internal/history/traffic"
 	"pando/internal/member/outcome"
 	"pando/internal/txn"
+	"pando/raft"
 	"pando/share"
 )
 
@@ -27,18 +27,18 @@ func NewTransactions(m *Member) *Transactions {
 // MaxTxnOps is how many operations a client's transaction may have.
 func (t *Transactions) MaxTxnOps() int { return t.m.Config.TxnOps }
 
-// Transact is Member.Do for a transaction with writes. ctx has its access.Admission.
-func (t *Transactions) Transact(ctx context.Context, ops txn.Ops) (txn.Result, error) {
+// Transact is Member.Write for a transaction with writes.
+func (t *Transactions) Transact(ctx context.Context, ops txn.Ops, by *access.Admission) (txn.Result, raft.Timing, error) {
 	for {
 		if err := t.checkMembers(ctx); err != nil {
-			return txn.Result{}, err
+			return txn.Result{}, raft.Timing{}, err
 		}
-		result, err := t.withinQuota(ctx, ops)
+		result, took, err := t.withinQuota(ctx, ops, by)
 		if result.Err != share.ErrBusy {
-			return result, err
+			return result, took, err
 		}
 		if !t.m.Database().AwaitShare(t.m.life) {
-			return txn.Result{}, outcome.New(outcome.Unavailable, share.ErrBusy.Cause)
+			return txn.Result{}, raft.Timing{}, outcome.New(outcome.Unavailable, share.ErrBusy.Cause)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func (t *Transactions) checkMembers(ctx context.Context) error {
 }
 
 // withinQuota proposes a transaction if there is room for it.
-func (t *Transactions) withinQuota(ctx context.Context, ops txn.Ops) (txn.Result, error) {
+func (t *Transactions) withinQuota(ctx context.Context, ops txn.Ops, by *access.Admission) (txn.Result, raft.Timing, error) {
 	m := t.m
 	room, op, refusal := m.Quota.ReserveGross(ops)
 	if refusal != nil {
@@ -69,44 +69,41 @@ func (t *Transactions) withinQuota(ctx context.Context, ops txn.Ops) (txn.Result
 		case t.netted <- struct{}{}:
 			defer func() { <-t.netted }()
 		case <-time.After(m.RequestTimeout()):
-			return txn.Result{}, outcome.New(outcome.Busy, tooMany)
+			return txn.Result{}, raft.Timing{}, outcome.New(outcome.Busy, tooMany)
 		}
 		current := m.CatchUp(ctx)
 		if plan, trial := m.Quota.PlanNet(ops); plan != nil {
 			room, refusal = m.Quota.Reserve(plan)
-		} else if current && access.AdmissionOf(ctx).At >= m.LastFence() { // as in Member.reserve
-			return trial, nil
+		} else if current && by.At >= m.LastFence() { // as in Member.reserve
+			return trial, raft.Timing{}, nil
 		}
 	}
 	if refusal != nil {
-		return txn.Result{Err: m.Quota.Refused(refusal), Failed: op}, nil
+		return txn.Result{Err: m.Quota.Refused(refusal), Failed: op}, raft.Timing{}, nil
 	}
 	defer m.Quota.Release(room)
-	return t.propose(ctx, ops)
+	return t.propose(ctx, ops, by)
 }
 
-func (t *Transactions) propose(ctx context.Context, ops txn.Ops) (txn.Result, error) {
+func (t *Transactions) propose(ctx context.Context, ops txn.Ops, by *access.Admission) (txn.Result, raft.Timing, error) {
 	m := t.m
 	release, err := m.Database().ReserveAll(ops.Writes)
 	if err != nil {
-		return txn.Result{}, outcome.New(outcome.Unavailable, err.Error())
+		return txn.Result{}, raft.Timing{}, outcome.New(outcome.Unavailable, err.Error())
 	}
 	defer release()
 	id, began := m.NextID(), time.Now()
-	m.Audit.Expect(id, traffic.ClientOf(ctx))
-	result, took, err := m.propose(ctx, 0, id, ops.Marshal(id))
+	m.Audit.Expect(id, clientOf(ctx, by))
+	result, took, err := m.propose(ctx, id, ops.Marshal(id), by)
 	if errors.Is(err, errors.ErrUnsupported) && m.Leader() == m.MemberID() {
-		return txn.Result{}, noTransactions("the quorum needs a member that runs etcd or a pando before 1.2")
+		return txn.Result{}, raft.Timing{}, noTransactions("the quorum needs a member that runs etcd or a pando before 1.2")
 	}
 	if errors.Is(err, errors.ErrUnsupported) {
 		leader, _ := m.View().Member(m.Leader())
-		return txn.Result{}, noTransactions("member " + leader.Name + " leads, and runs etcd or a pando before 1.2")
+		return txn.Result{}, raft.Timing{}, noTransactions("member " + leader.Name + " leads, and runs etcd or a pando before 1.2")
 	}
 	if err != nil {
-		return txn.Result{}, m.explain(err, began)
+		return txn.Result{}, raft.Timing{}, m.explain(err, began)
 	}
-	if asked, ok := ctx.Value(outcome.TimingKey{}).(*outcome.Timing); ok {
-		*asked = took
-	}
-	return result.(txn.Result), nil
+	return result.(txn.Result), took, nil
 }

@@ -19,44 +19,65 @@ import (
 	"pando/store"
 )
 
-// Do proposes a command of the v2 half, and waits until it has been applied here.
+// Do is Write for a caller whose admission, if it has one, is in ctx.
 func (m *Member) Do(ctx context.Context, c store.Command) (store.Result, error) {
-	if share.BeginsSharing(&c) {
-		return m.beginShare(ctx, c)
-	}
-	result, err := m.doOnce(ctx, c)
-	if err != nil {
-		return result, err
-	}
-	return m.repeatIfBusy(ctx, c, result)
+	result, _, err := m.Write(ctx, c, admissionOf(ctx))
+	return result, err
 }
 
-// doOnce is Do with exactly one entry.
-func (m *Member) doOnce(ctx context.Context, c store.Command) (store.Result, error) {
-	room, refusal := m.reserve(ctx, &c)
+// admissionOf returns the admission in a context, or an admission without a condition.
+func admissionOf(ctx context.Context) *access.Admission {
+	if by := access.AdmissionOf(ctx); by != nil {
+		return by
+	}
+	return &access.Admission{}
+}
+
+// clientOf returns the client of a write.
+func clientOf(ctx context.Context, by *access.Admission) *traffic.Client {
+	if by.Client != nil {
+		return by.Client
+	}
+	return traffic.ClientOf(ctx)
+}
+
+// Write proposes a command of the v2 half, and waits until it has been applied here.
+func (m *Member) Write(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error) {
+	if share.BeginsSharing(&c) {
+		result, err := m.beginShare(ctx, c, by)
+		return result, raft.Timing{}, err
+	}
+	result, took, err := m.writeOnce(ctx, c, by)
+	if err != nil || result.Err != share.ErrBusy {
+		return result, took, err
+	}
+	return m.writeAfterShare(ctx, c, by)
+}
+
+// writeOnce is Write with exactly one entry.
+func (m *Member) writeOnce(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error) {
+	room, refusal := m.reserve(ctx, &c, by)
 	if refusal != nil {
-		return store.Result{Err: refusal}, nil
+		return store.Result{Err: refusal}, raft.Timing{}, nil
 	}
 	defer m.Quota.Release(room)
-	release, err := m.prepare(ctx, &c)
+	release, err := m.prepare(ctx, &c, by)
 	if err != nil {
-		return store.Result{}, err
+		return store.Result{}, raft.Timing{}, err
 	}
 	defer release()
 	began := time.Now()
-	r, took, err := m.propose(ctx, c.AsOf, c.ID, c.Marshal())
+	applied, took, err := m.propose(ctx, c.ID, c.Marshal(), by)
 	if err != nil {
-		return store.Result{}, m.explain(err, began)
+		return store.Result{}, raft.Timing{}, m.explain(err, began)
 	}
-	if asked, ok := ctx.Value(outcome.TimingKey{}).(*outcome.Timing); ok {
-		*asked = took
-	}
-	return m.confirm(ctx, r)
+	result, err := m.confirm(ctx, applied)
+	return result, took, err
 }
 
 // reserve keeps room in the quota. Before it refuses, it catches up: another member may just have
 // taken a deletion. A command that would fail in any case gets that error.
-func (m *Member) reserve(ctx context.Context, c *store.Command) (quota.Reservation, *store.Error) {
+func (m *Member) reserve(ctx context.Context, c *store.Command, by *access.Admission) (quota.Reservation, *store.Error) {
 	room, refusal := m.Quota.ReserveFor(c)
 	if refusal == nil {
 		return room, nil
@@ -66,7 +87,7 @@ func (m *Member) reserve(ctx context.Context, c *store.Command) (quota.Reservati
 		return room, nil
 	}
 	// Such an error may show a value, so the rules must still be those that authorized the request.
-	if failure := m.View().Try(*c); failure != nil && current && c.AsOf >= m.LastFence() {
+	if failure := m.View().Try(*c); failure != nil && current && by.At >= m.LastFence() {
 		return room, failure
 	}
 	return room, m.Quota.Refused(refusal)
@@ -78,7 +99,7 @@ var errNotUTF8 = outcome.New(outcome.Invalid,
 
 // prepare gives a command its ID, and tells the history whose it is. It reserves room for a copy in
 // a shared directory, which the caller releases when the proposal has ended.
-func (m *Member) prepare(ctx context.Context, c *store.Command) (release func(), err error) {
+func (m *Member) prepare(ctx context.Context, c *store.Command, by *access.Admission) (release func(), err error) {
 	if m.Compat.Etcd3() != "" && !c.SurvivesJSON() {
 		return nil, errNotUTF8
 	}
@@ -90,55 +111,48 @@ func (m *Member) prepare(ctx context.Context, c *store.Command) (release func(),
 	}
 	c.ID = m.NextID()
 	if m.Audit != nil {
-		client, _ := c.Caller.(*traffic.Client)
-		if client == nil {
-			client = traffic.ClientOf(ctx)
-		}
-		m.Audit.Expect(c.ID, client)
+		m.Audit.Expect(c.ID, clientOf(ctx, by))
 	}
 	return release, nil
 }
 
 // Propose is Do for an encoded request of the v3 half, which has the ID in it. The result is that of
 // v3db.Database.Apply, and a timeout is the error of a context.
-func (m *Member) Propose(ctx context.Context, id uint64, data []byte) (any, outcome.Timing, error) {
-	result, took, err := m.propose(ctx, 0, id, data)
+func (m *Member) Propose(ctx context.Context, id uint64, data []byte) (any, raft.Timing, error) {
+	result, took, err := m.propose(ctx, id, data, admissionOf(ctx))
 	return result, took, fromEngine(err)
 }
 
 // propose hands an entry to the log under the rules that authorized its request, and waits until it
 // has been applied. If a change of the rules comes first, the request is decided and proposed again.
-// asOf counts for a request without an access.Admission, which gets access.ErrOutdated then.
-func (m *Member) propose(ctx context.Context, asOf, id uint64, data []byte) (any, outcome.Timing, error) {
-	admission, began, hasTurn := access.AdmissionOf(ctx), time.Now(), false
+func (m *Member) propose(ctx context.Context, id uint64, data []byte, by *access.Admission) (any, raft.Timing, error) {
+	began, hasTurn := time.Now(), false
 	for patience := m.RequestTimeout(); patience > 0; patience = m.RequestTimeout() - time.Since(began) {
-		if admission != nil {
-			asOf, admission.Proposed = admission.At, true
-		}
+		by.Proposed = true
 		var took raft.Timing
-		result, err := m.AsOf(asOf).ProposeTimed(ctx, id, data, patience, &took)
+		result, err := m.AsOf(by.At).ProposeTimed(ctx, id, data, patience, &took)
 		if !errors.Is(err, raft.ErrOvertaken) {
 			if !errors.Is(err, context.Canceled) { // else the client has left, and the entry may succeed
 				m.Metrics.Proposed(time.Since(began), err)
 			}
-			return result, outcome.Timing(took), err
+			return result, took, err
 		}
-		if admission == nil {
-			return nil, outcome.Timing{}, access.ErrOutdated
+		if by.Decide == nil {
+			return nil, raft.Timing{}, access.ErrOutdated
 		}
 		// Only one change of the rules gets through at a time. If all tried again, writes would starve.
 		if !hasTurn && machine.ChangesRules(data) {
 			if err := m.awaitRuleTurn(ctx, began.Add(m.RequestTimeout())); err != nil {
-				return nil, outcome.Timing{}, err
+				return nil, raft.Timing{}, err
 			}
 			hasTurn = true
 			defer func() { <-m.ruleTurn }()
 		}
-		if err := admission.Renew(m.View().RaftIndex); err != nil {
-			return nil, outcome.Timing{}, err
+		if err := by.Renew(m.View().RaftIndex); err != nil {
+			return nil, raft.Timing{}, err
 		}
 	}
-	return nil, outcome.Timing{}, context.DeadlineExceeded
+	return nil, raft.Timing{}, context.DeadlineExceeded
 }
 
 func (m *Member) awaitRuleTurn(ctx context.Context, deadline time.Time) error {
@@ -165,44 +179,45 @@ func (m *Member) confirm(ctx context.Context, applied any) (store.Result, error)
 	return p.Result, nil
 }
 
-// DoThen is Do for a caller that does not wait: it calls then with the outcome, unless it returns an error.
-func (m *Member) DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error {
+// WriteThen is Write for a caller that does not wait: it calls then with the outcome, unless it returns an error.
+// It uses by until then.
+func (m *Member) WriteThen(c store.Command, by *access.Admission, then func(store.Result, raft.Timing, error)) error {
 	room, refusal := m.Quota.ReserveFor(&c)
 	if refusal != nil {
-		m.doAside(c, then)
+		command := c                                                         // the closure would move c to the heap, for every write
+		m.wg.Go(func() { then(m.Write(context.Background(), command, by)) }) // one for each connection at most
 		return nil
 	}
-	release, err := m.prepare(m.life, &c)
+	release, err := m.prepare(m.life, &c, by)
 	if err != nil {
 		m.Quota.Release(room)
 		return err
 	}
 	began := time.Now()
-	data, asOf, caller := c.Marshal(), c.AsOf, c.Caller
-	err = m.AsOf(asOf).ProposeThen(c.ID, data, m.RequestTimeout(), func(r any, t raft.Timing, err error) {
+	data := c.Marshal()
+	err = m.AsOf(by.At).ProposeThen(c.ID, data, m.RequestTimeout(), func(r any, t raft.Timing, err error) {
 		release()
 		m.Quota.Release(room)
 		if errors.Is(err, raft.ErrOvertaken) {
-			then(store.Result{}, outcome.Timing{}, access.ErrOutdated)
+			then(store.Result{}, raft.Timing{}, access.ErrOutdated)
 			return
 		}
 		m.Metrics.Proposed(time.Since(began), err)
 		if err != nil {
-			then(store.Result{}, outcome.Timing{}, m.explain(err, began))
+			then(store.Result{}, raft.Timing{}, m.explain(err, began))
 			return
 		}
 		if result, final := r.(store.Result); final && result.Err != share.ErrBusy {
-			then(result, outcome.Timing(t), nil)
+			then(result, t, nil)
 			return
 		}
 		m.wg.Go(func() { // one for each waiting connection at most
-			again, _ := store.Unmarshal(data) // keeping c would cost each write an allocation
-			again.AsOf, again.Caller = asOf, caller
 			result, err := m.confirm(context.Background(), r)
-			if err == nil {
-				result, err = m.repeatIfBusy(context.Background(), again, result)
+			if err == nil && result.Err == share.ErrBusy {
+				again, _ := store.Unmarshal(data) // keeping c would cost each write an allocation
+				result, _, err = m.writeAfterShare(context.Background(), again, by)
 			}
-			then(result, outcome.Timing(t), err)
+			then(result, t, err)
 		})
 	})
 	if err != nil {
@@ -212,14 +227,6 @@ func (m *Member) DoThen(c store.Command, then func(store.Result, outcome.Timing,
 		return m.explain(err, began)
 	}
 	return nil
-}
-
-// doAside is DoThen for a command that may have to wait. Each connection has one at most.
-func (m *Member) doAside(c store.Command, then func(store.Result, outcome.Timing, error)) {
-	m.wg.Go(func() {
-		result, err := m.Do(context.Background(), c)
-		then(result, outcome.Timing{}, err)
-	})
 }
 
 // retryPause is the time between two attempts of Insist: what is refused is refused at once.

@@ -82,10 +82,11 @@ func (g *Gate) checkRights(w http.ResponseWriter, r *http.Request, route access.
 		return r, user, err
 	}
 	ctx := traffic.WithClient(r.Context(), g.Count(r, user))
-	return r.WithContext(&access.Admission{Context: ctx, At: at, Decide: func() error {
+	by := access.Admission{At: at, Decide: func() error {
 		_, _, err := g.authorizeRoute(w, r, route)
 		return err
-	}}), user, nil
+	}}
+	return r.WithContext(&access.Context{Context: ctx, Admission: by}), user, nil
 }
 
 // recordsPatience is how long a change of users or roles waits for the member to catch up.

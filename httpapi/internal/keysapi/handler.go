@@ -9,19 +9,20 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
 	"pando/internal/backups/past"
+	"pando/internal/guard/access"
 	"pando/internal/history/tracing"
 	"pando/internal/member/clock"
-	"pando/internal/member/outcome"
 	"pando/internal/txn"
+	"pando/raft"
 	"pando/slowlog"
 	"pando/store"
 )
 
 // member is the part of httpapi.Server that the keys API uses.
 type member interface {
-	Do(ctx context.Context, c store.Command) (store.Result, error)
-	DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error
-	Transact(context.Context, txn.Ops) (txn.Result, error)
+	Write(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error)
+	WriteThen(c store.Command, by *access.Admission, then func(store.Result, raft.Timing, error)) error
+	Transact(ctx context.Context, ops txn.Ops, by *access.Admission) (txn.Result, raft.Timing, error)
 	MaxTxnOps() int
 	Crowded() bool
 	Led() context.Context

@@ -9,20 +9,21 @@ import (
 	"pando/httpapi/internal/parse"
 	"pando/internal/conn/ability"
 	"pando/internal/guard/access"
-	"pando/internal/member/outcome"
+	"pando/raft"
 	"pando/store"
 )
 
 // heldWrite is a write whose response is held until the log has answered.
 type heldWrite struct {
-	request // a copy, without the form. It gets its writer when the response is due
+	request                  // a copy, without the form. It gets its writer when the response is due
+	by      access.Admission // is here so that it costs no allocation
 	wake    func()
 	decided atomic.Bool // result and err are set
 	result  store.Result
 	err     error
 
 	// The methods setOutcome and respond as functions, made once for all uses of a heldWrite.
-	onOutcome func(store.Result, outcome.Timing, error)
+	onOutcome func(store.Result, raft.Timing, error)
 	onWake    func(http.ResponseWriter) bool
 }
 
@@ -39,7 +40,8 @@ func (q *request) writeLater(w ability.HoldingWriter) error {
 	}
 	hw.request, hw.wake = *q, w.Waker()
 	hw.w, hw.form = nil, parse.Form{} // the handler releases the body's memory
-	if err := q.server.DoThen(q.cmd, hw.onOutcome); err != nil {
+	hw.by = access.Admission{At: q.admittedAt, Client: q.client}
+	if err := q.server.WriteThen(q.cmd, &hw.by, hw.onOutcome); err != nil {
 		return err
 	}
 	q.client = nil // the copy counts the request's bytes
@@ -48,7 +50,7 @@ func (q *request) writeLater(w ability.HoldingWriter) error {
 }
 
 // setOutcome keeps what the log has answered, and wakes the response.
-func (hw *heldWrite) setOutcome(result store.Result, t outcome.Timing, err error) {
+func (hw *heldWrite) setOutcome(result store.Result, t raft.Timing, err error) {
 	hw.result, hw.timing, hw.err = result, t, err
 	wake := hw.wake
 	hw.decided.Store(true) // from here on, respond may give hw to another request

@@ -12,7 +12,9 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
+	"pando/internal/guard/access"
 	"pando/internal/member/outcome"
+	"pando/raft"
 	"pando/store"
 	"pando/test/harness/apitest"
 )
@@ -93,10 +95,10 @@ func doHeld(t *testing.T, g *apitest.Rig, method, target, form string, inPoller 
 // undecided is a Server whose test gives the outcome of a write.
 type undecided struct {
 	*apitest.Member
-	then func(store.Result, outcome.Timing, error)
+	then func(store.Result, raft.Timing, error)
 }
 
-func (s *undecided) DoThen(_ store.Command, then func(store.Result, outcome.Timing, error)) error {
+func (s *undecided) WriteThen(_ store.Command, _ *access.Admission, then func(store.Result, raft.Timing, error)) error {
 	s.then = then
 	return nil
 }
@@ -122,13 +124,13 @@ func TestHeldWriteIsWokenEarly(t *testing.T) {
 		if w.held(w) || w.Body.Len() > 0 {
 			t.Fatal("it answers without an outcome")
 		}
-		s.then(store.Result{}, outcome.Timing{}, &wire.Failure{Status: http.StatusServiceUnavailable, Cause: cause})
+		s.then(store.Result{}, raft.Timing{}, &wire.Failure{Status: http.StatusServiceUnavailable, Cause: cause})
 		if !w.held(w) || w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), cause) {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}
 	}
 	w := putInPoller(h, "", "/a")
-	s.then(store.Result{}, outcome.Timing{}, outcome.ErrStopped)
+	s.then(store.Result{}, raft.Timing{}, outcome.ErrStopped)
 	defer func() {
 		if p := recover(); p == nil || !errors.Is(p.(error), http.ErrAbortHandler) {
 			t.Errorf("a server that stops cuts the connection, and this panics with %v", p)

@@ -1,7 +1,6 @@
 package keysapi
 
 import (
-	"context"
 	"net/http"
 	"time"
 
@@ -10,37 +9,22 @@ import (
 	"pando/httpapi/internal/wire"
 	"pando/internal/history/traffic"
 	"pando/internal/logs/logmark"
-	"pando/internal/member/outcome"
+	"pando/raft"
 	"pando/slowlog"
 )
 
 // quorumGet is the method that etcd's metrics have for quorum reads.
 const quorumGet = "QGET"
 
-// timingContext is a context with a Timing. It must not be used for a second command: a timeout
-// that passes just as the member's Do returns still reads it, from a goroutine of package context.
-type timingContext struct {
-	context.Context
-	timing outcome.Timing
-}
-
-// Value finds the Timing.
-func (t *timingContext) Value(key any) any {
-	if key == (outcome.TimingKey{}) {
-		return &t.timing
-	}
-	return t.Context.Value(key)
-}
-
 // progress is when a request on the keys API reached which step, for metrics and the log of slow
 // requests.
 type progress struct {
 	started  time.Time
-	parsed   time.Duration  // until it was parsed
-	executed time.Duration  // until the log or the quorum had answered; 0 if neither was asked
-	timing   outcome.Timing // of a write
-	status   int            // 0 for a watch
-	password time.Duration  // how long the check of the password took; 0 if it was remembered
+	parsed   time.Duration // until it was parsed
+	executed time.Duration // until the log or the quorum had answered; 0 if neither was asked
+	timing   raft.Timing   // of a write
+	status   int           // 0 for a watch
+	password time.Duration // how long the check of the password took; 0 if it was remembered
 	client   *traffic.Client
 	sent     int64 // bytes of the answer
 }
@@ -91,7 +75,7 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 	if p.password > 0 {
 		fields = append(fields, zap.Duration("password", p.password))
 	}
-	if p.timing != (outcome.Timing{}) {
+	if p.timing != (raft.Timing{}) {
 		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync+network", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
 	} else if p.status >= http.StatusInternalServerError {
 		fields = append(fields, slowlog.Unanswered())
@@ -119,7 +103,7 @@ func (h *Handler) trace(r *http.Request, route string, p *progress, took time.Du
 	if p.executed > 0 {
 		span.Stage("log", admitted, p.executed)
 	}
-	if t := p.timing; t != (outcome.Timing{}) {
+	if t := p.timing; t != (raft.Timing{}) {
 		span.WriteStages(t.Queue, t.Commit, t.Apply, p.executed)
 	}
 	span.Stage("encode", max(admitted, p.executed), took)

@@ -15,8 +15,9 @@ import (
 
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
+	"pando/internal/guard/access"
 	"pando/internal/logs/logmark"
-	"pando/internal/member/outcome"
+	"pando/raft"
 	"pando/slowlog"
 	"pando/store"
 	"pando/test/harness/apitest"
@@ -28,10 +29,10 @@ type slowServer struct {
 	clock *time.Time
 }
 
-func (s *slowServer) Do(ctx context.Context, c store.Command) (store.Result, error) {
+func (s *slowServer) Write(ctx context.Context, c store.Command, _ *access.Admission) (store.Result, raft.Timing, error) {
 	*s.clock = s.clock.Add(3 * time.Second)
-	*ctx.Value(outcome.TimingKey{}).(*outcome.Timing) = outcome.Timing{Queue: time.Second, Commit: 1500 * time.Millisecond, Apply: 500 * time.Millisecond}
-	return s.Member.Do(ctx, c)
+	result, err := s.Do(ctx, c)
+	return result, raft.Timing{Queue: time.Second, Commit: 1500 * time.Millisecond, Apply: 500 * time.Millisecond}, err
 }
 
 func TestSlowRequests(t *testing.T) {
@@ -79,11 +80,11 @@ func TestSlowRequests(t *testing.T) {
 // expiring is a member whose commands all run out of time.
 type expiring struct{ *apitest.Member }
 
-func (expiring) Do(ctx context.Context, _ store.Command) (store.Result, error) {
+func (expiring) Write(ctx context.Context, _ store.Command, _ *access.Admission) (store.Result, raft.Timing, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Millisecond)
 	defer cancel()
 	<-ctx.Done()
-	return store.Result{}, &wire.Failure{Status: http.StatusInternalServerError, Cause: "etcdserver: request timed out"}
+	return store.Result{}, raft.Timing{}, &wire.Failure{Status: http.StatusInternalServerError, Cause: "etcdserver: request timed out"}
 }
 
 // A timeout passes in a goroutine of its own, which still has the context of a command in its hands when that has been answered.

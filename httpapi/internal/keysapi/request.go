@@ -42,6 +42,7 @@ type request struct {
 	omitValues bool // from the response to a write on /v2/raw
 
 	conditional bool        // a header has added a condition to the write
+	admittedAt  uint64      // the log index of the View that has admitted a write
 	found       *store.Node // the node of a read, if mustWait has looked it up
 
 	progress

@@ -11,7 +11,6 @@ import (
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
-	"pando/internal/history/traffic"
 	"pando/internal/txn"
 	"pando/store"
 )
@@ -120,13 +119,12 @@ func (t *transaction) execute() error {
 		t.result, err = t.readOnly(wire.DetachedContext(t.r))
 	} else {
 		ctx, done := h.gate.WriteContext(t.w, t.r)
-		timed := &timingContext{Context: traffic.WithClient(ctx, t.client)}
-		t.result, err = h.server.Transact(&access.Admission{Context: timed, At: v.RaftIndex, Decide: func() error {
+		by := &access.Admission{At: v.RaftIndex, Client: t.client, Decide: func() error {
 			_, err := t.authorize()
 			return err
-		}}, t.Ops)
+		}}
+		t.result, t.timing, err = h.server.Transact(ctx, t.Ops, by)
 		done()
-		t.timing = timed.timing
 	}
 	switch t.executed = h.Now().Sub(t.started); {
 	case err != nil:

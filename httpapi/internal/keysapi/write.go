@@ -20,22 +20,22 @@ func (q *request) write(admitted *store.View) error {
 	if err := q.completeCommand(admitted); err != nil {
 		return err
 	}
+	q.admittedAt = admitted.RaftIndex
 	if w, ok := q.w.(ability.HoldingWriter); ok && q.isHeld(w) {
 		return q.writeLater(w)
 	}
 	ctx, done := q.gate.WriteContext(q.w, q.r)
-	timed := &timingContext{Context: ctx} // Do fills in where the time went
-	result, err := q.server.Do(timed, q.cmd)
+	result, took, err := q.server.Write(ctx, q.cmd, &access.Admission{At: q.admittedAt, Client: q.client})
 	done()
 	if errors.Is(err, access.ErrOutdated) {
 		result, err = q.writeAgain()
 	}
-	q.timing, q.executed = timed.timing, q.Now().Sub(q.started)
+	q.timing, q.executed = took, q.Now().Sub(q.started)
 	return q.answerWrite(&result, err)
 }
 
 // completeCommand adds to the command what parsing could not know: the conditions that depend on the
-// View, the agreed time, and who was admitted by which state.
+// View, and the agreed time.
 func (q *request) completeCommand(admitted *store.View) error {
 	c := &q.cmd
 	var refused *store.Error
@@ -46,7 +46,6 @@ func (q *request) completeCommand(admitted *store.View) error {
 	if q.isRaw() && updatesDirectory(c, admitted) {
 		return store.NewError(store.CodeNotFile, c.Path, admitted.Index)
 	}
-	c.AsOf, c.Caller = admitted.RaftIndex, q.client
 	if q.ttl.outdates(c) {
 		return q.restamp(q.w, q.r, q.ttl, c)
 	}
@@ -67,11 +66,13 @@ func (q *request) isHeld(w ability.HoldingWriter) bool {
 func (q *request) writeAgain() (store.Result, error) {
 	again := *q // the closure would move q to the heap, for every request
 	again.w = nil
-	return q.server.Do(&access.Admission{Context: wire.DetachedContext(q.r), At: q.cmd.AsOf, Decide: func() error {
+	by := &access.Admission{At: q.admittedAt, Client: q.client, Decide: func() error {
 		_, _, err := again.authorize(anyPassword)
 		again.gate.RecordRefusal(again.r, again.client, &again.cmd, err)
 		return err
-	}}, q.cmd)
+	}}
+	result, _, err := q.server.Write(wire.DetachedContext(q.r), q.cmd, by)
+	return result, err
 }
 
 // answerWrite responds with the outcome of a write, whether the write was held or has waited. If it

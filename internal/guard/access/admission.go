@@ -3,32 +3,43 @@ package access
 import (
 	"context"
 	"errors"
+
+	"pando/internal/history/traffic"
 )
 
 // ErrOutdated says that a write was not carried out, because the rules changed after it had been
 // admitted. It has to be decided again.
 var ErrOutdated = errors.New("etcdserver: users, roles or shares changed while the request was under way")
 
-// Admission is the context of a request that may change something. Whoever proposes for the request
-// makes the proposal conditional on At, and calls Renew if the rules have changed since.
+// Admission says by which rules a request may change something. The member that proposes for the request
+// makes the proposal conditional on At, and calls Renew if the rules have changed since. The zero value
+// has no condition, and is for what a member does by itself.
 type Admission struct {
-	context.Context
 	// At is a log index that was applied before the request was last admitted.
 	At uint64
-	// Decide admits the request again. Its error is the one for the client.
+	// Decide admits the request again. Its error is the one for the client. Without Decide, a
+	// request that a change of the rules has overtaken gets ErrOutdated.
 	Decide func() error
+	// Client is for the history. If it is nil, the client is the one in the request's context.
+	Client *traffic.Client
 	// Proposed is set once the log has had the last word about the request.
 	Proposed bool
+}
+
+// Context carries an Admission through calls that take only a context, such as gRPC's interceptors.
+type Context struct {
+	context.Context
+	Admission
 }
 
 type admissionKey struct{}
 
 // Value finds the Admission.
-func (a *Admission) Value(key any) any {
+func (c *Context) Value(key any) any {
 	if key == (admissionKey{}) {
-		return a
+		return &c.Admission
 	}
-	return a.Context.Value(key)
+	return c.Context.Value(key)
 }
 
 // AdmissionOf returns the Admission of a request, and nil for what a member does by itself.
@@ -43,12 +54,13 @@ func Require(ctx context.Context, check func() error) context.Context {
 	if a == nil {
 		return ctx
 	}
-	return &Admission{Context: ctx, At: a.At, Decide: func() error {
+	decide := func() error {
 		if err := a.Decide(); err != nil {
 			return err
 		}
 		return check()
-	}}
+	}
+	return &Context{ctx, Admission{At: a.At, Decide: decide, Client: a.Client}}
 }
 
 // Index is the log index of the state by which a decision that follows is made, or an earlier one.

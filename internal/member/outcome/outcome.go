@@ -2,10 +2,7 @@
 // turns an Error into its own answer in one place: httpapi/internal/wire/failure.go and v3/errors.go.
 package outcome
 
-import (
-	"errors"
-	"time"
-)
+import "errors"
 
 // Kind says why a request has failed. All kinds but InDoubt mean that nothing was changed.
 type Kind int
@@ -61,13 +58,3 @@ var ErrStopped = errors.New("the server is stopping")
 
 // ErrCatchingUp says that a starting member has refused a request, and has proposed nothing.
 var ErrCatchingUp = New(Unavailable, "etcdserver: this member is catching up with the cluster: try another member")
-
-// Timing tells where the time of a write went.
-type Timing struct {
-	Queue  time.Duration // until it was in the leader's log, or on the way there
-	Commit time.Duration // until it was committed: the sync here and that of a majority
-	Apply  time.Duration // until it was applied and could be read
-}
-
-// TimingKey finds the *Timing in the context of a caller that wants one filled in.
-type TimingKey struct{}

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"pando/eventhistory"
-	"pando/internal/member/outcome"
+	"pando/internal/guard/access"
 	"pando/internal/txn"
+	"pando/raft"
 	"pando/store"
 )
 
@@ -73,11 +74,17 @@ func (s *Member) Do(_ context.Context, c store.Command) (store.Result, error) {
 	return r, nil
 }
 
-// DoThen implements httpapi.Server.
-func (s *Member) DoThen(c store.Command, then func(store.Result, outcome.Timing, error)) error {
+// Write implements httpapi.Server.
+func (s *Member) Write(ctx context.Context, c store.Command, _ *access.Admission) (store.Result, raft.Timing, error) {
+	r, err := s.Do(ctx, c)
+	return r, raft.Timing{}, err
+}
+
+// WriteThen implements httpapi.Server.
+func (s *Member) WriteThen(c store.Command, _ *access.Admission, then func(store.Result, raft.Timing, error)) error {
 	r, err := s.Do(context.Background(), c)
 	if err == nil {
-		go then(r, outcome.Timing{}, nil)
+		go then(r, raft.Timing{}, nil)
 	}
 	return err
 }
@@ -186,9 +193,9 @@ func (s *Member) Batch(commands ...store.Command) {
 func (*Member) MaxTxnOps() int { return 8 }
 
 // Transact implements httpapi.Server. The operations pass through their encoding.
-func (s *Member) Transact(_ context.Context, ops txn.Ops) (txn.Result, error) {
+func (s *Member) Transact(_ context.Context, ops txn.Ops, _ *access.Admission) (txn.Result, raft.Timing, error) {
 	_, ops, err := txn.Unmarshal(ops.Marshal(1))
 	s.index++
 	defer s.Store.Publish(s.index, 1)
-	return ops.Apply(s.Store), err
+	return ops.Apply(s.Store), raft.Timing{}, err
 }
