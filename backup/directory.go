@@ -8,11 +8,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/internal/host/scratch"
 	"pando/internal/peers/verdict"
 	"pando/raft/recovery"
 	"pando/raft/wal"
-	"pando/store"
 )
 
 // Directory is the data directory of a member, of Pando's or etcd's. A server may be running on it.
@@ -46,16 +44,4 @@ func (d Directory) refuseQuarantined() error {
 		err = fmt.Errorf("back up another member: the one in %s %s", d.DataDir, found.Own().Advice())
 	}
 	return err
-}
-
-// Load returns the v2 half of the state that the member has on disk, and the log index of it.
-func (d Directory) Load() (st *store.Store, at wal.Position, err error) {
-	err = scratch.With(d.DataDir, func(dir string) error {
-		r := replay{from: d, scratch: dir}
-		if at, err = r.load(); err == nil {
-			st = r.store
-		}
-		return err
-	})
-	return st, at, err
 }

@@ -51,7 +51,7 @@ type client struct {
 	token url.URL
 }
 
-func newClient(token, proxy string) (*client, error) {
+func newClient(token, proxy string, network host.Network) (*client, error) {
 	u, err := url.Parse(token)
 	switch {
 	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Host == "":
@@ -62,7 +62,7 @@ func newClient(token, proxy string) (*client, error) {
 	}
 	u.RawQuery, u.Fragment = "", ""
 	transport := &http.Transport{
-		DialContext:         host.ContextDialer(&net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}),
+		DialContext:         host.Dialer(network, &net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}),
 		TLSHandshakeTimeout: handshakeTimeout,
 		// Requests are rare, and no server in between is surprised by a connection that was idle for long.
 		DisableKeepAlives:      true,

@@ -15,6 +15,7 @@ import (
 
 	v2 "pando/client"
 	"pando/config"
+	"pando/internal/host"
 	"pando/internal/logs/logmark"
 	"pando/internal/wait"
 )
@@ -29,9 +30,10 @@ const (
 
 // Service is a discovery service's token.
 type Service struct {
-	URL    string // of the token's directory
-	Proxy  string // HTTP proxy for the way there, URL or host:port; "" is none
-	Logger *zap.Logger
+	URL     string       // of the token's directory
+	Proxy   string       // HTTP proxy for the way there, URL or host:port; "" is none
+	Network host.Network // is nil except in tests
+	Logger  *zap.Logger
 }
 
 // Join registers a member and waits until the token has as many as it is for; it returns those, sorted by name. The ID has to be
@@ -87,7 +89,7 @@ type search struct {
 }
 
 func (s Service) find(ctx context.Context, self *member) ([]config.Member, error) {
-	c, err := newClient(s.URL, s.Proxy)
+	c, err := newClient(s.URL, s.Proxy, s.Network)
 	if err != nil {
 		return nil, err
 	}

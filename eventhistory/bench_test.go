@@ -3,6 +3,7 @@ package eventhistory
 import (
 	"context"
 	"fmt"
+	"math"
 	"runtime"
 	"sync"
 	"testing"
@@ -61,7 +62,7 @@ func BenchmarkParkedWatcher(b *testing.B) {
 		"shared-key": func(int) string { return "/1/svc/config" },
 	} {
 		b.Run(name, func(b *testing.B) {
-			hub, watchers := New(1000), make([]*Watcher, b.N)
+			hub, watchers := New(1000, math.MaxInt64), make([]*Watcher, b.N)
 			before := liveHeap()
 			b.ReportAllocs()
 			b.ResetTimer() // the collection is not what a watch takes

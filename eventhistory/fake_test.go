@@ -3,6 +3,7 @@ package eventhistory
 import (
 	"context"
 	"errors"
+	"math"
 	"strings"
 	"testing"
 )
@@ -68,7 +69,7 @@ type bench struct {
 }
 
 func newBench(t testing.TB, capacity int) *bench {
-	return &bench{t: t, hub: New(capacity), store: newFakeStore()}
+	return &bench{t: t, hub: New(capacity, math.MaxInt64), store: newFakeStore()}
 }
 
 // do publishes changes and tells those who wait.

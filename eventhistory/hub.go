@@ -3,7 +3,6 @@ package eventhistory
 import (
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 )
 
@@ -58,11 +57,8 @@ func (e *ClearedError) Error() string {
 }
 
 // New returns an empty hub at index 0 that keeps the last capacity events. The keys API promises 1000.
-func New(capacity int) *Hub { return NewBounded(capacity, math.MaxInt64) }
-
-// NewBounded is New for a hub that also drops the oldest events while the Event.Memory of all is
-// above maxBytes. It always keeps the newest one.
-func NewBounded(capacity int, maxBytes int64) *Hub {
+// It also drops the oldest events while the Event.Memory of all is above maxBytes, but always keeps the newest.
+func New(capacity int, maxBytes int64) *Hub {
 	return &Hub{window: newWindow(capacity, eventsPerBlock, 0), maxBytes: maxBytes, searchLimit: eventsPerSearch}
 }
 

@@ -1,6 +1,7 @@
 package eventhistory
 
 import (
+	"math"
 	"strings"
 	"testing"
 )
@@ -157,7 +158,7 @@ func (c countedSubtree) Child(name string) Subtree {
 // A removal looks at each watched path once, however deep: whoever writes waits for it.
 func TestARemovalOfDeepDirectoriesCostsWhatIsWatched(t *testing.T) {
 	const depth = 4000
-	h := New(10)
+	h := New(10, math.MaxInt64)
 	deepest := "/d" + strings.Repeat("/a", depth)
 	plain, err := h.Watch([]Target{{Path: deepest, Recursive: false}}, false, 0, nil)
 	if err != nil {

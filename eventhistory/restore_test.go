@@ -2,6 +2,7 @@ package eventhistory
 
 import (
 	"errors"
+	"math"
 	"testing"
 )
 
@@ -105,7 +106,7 @@ func TestRestoreDropsWhatHasAGap(t *testing.T) {
 		{nil, 4, 0},
 		{nil, 0, 0},
 	} {
-		h := New(8)
+		h := New(8, math.MaxInt64)
 		h.Restore(c.events, c.index, nil)
 		if h.Len() != c.kept {
 			t.Errorf("kept %d events, want %d", h.Len(), c.kept)
@@ -120,7 +121,7 @@ func TestRestoreDropsWhatHasAGap(t *testing.T) {
 // More events than the window holds: the newest stay.
 func TestRestoreIntoASmallerWindow(t *testing.T) {
 	_, events := behind(t, 0, "/a", "/b", "/c", "/d")
-	h := New(2)
+	h := New(2, math.MaxInt64)
 	h.Restore(events, 4, nil)
 	if got := h.Events(); len(got) != 2 || got[0].Index() != 3 || got[1].Index() != 4 {
 		t.Errorf("kept %v", got)

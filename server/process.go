@@ -48,7 +48,7 @@ type process struct {
 // newProcess binds the ports, before the log is opened.
 func newProcess(cfg *config.Config, kind ports.Kind, o Options) (p *process, err error) {
 	p = &process{options: o, log: o.Logger.Named(logServer)}
-	p.life, p.endLife = context.WithCancel(host.WithNetwork(context.Background(), o.Network))
+	p.life, p.endLife = context.WithCancel(context.Background())
 	p.drain, p.cut = context.WithCancel(context.Background())
 	p.failed, p.fail = context.WithCancelCause(context.Background())
 	p.ports, err = ports.Open(p.life, cfg, kind, o.Network, p.log, p.fail)

@@ -39,7 +39,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 		FS: host.FS(), DataDir: cfg.DataDir, CheckCluster: true,
 		Bootstrap: func(ctx context.Context) ([]string, error) {
 			first = true
-			return firstPeers(ctx, cfg, log)
+			return firstPeers(ctx, cfg, o.Network, log)
 		},
 		Ask:         func(ctx context.Context, url string) (proxy.Cluster, error) { return askCluster(ctx, asking, url) },
 		Transport:   func(connect proxy.Connect) *http.Transport { return certs.Transport(tlsconfig.Dial(connect)) },
@@ -71,11 +71,11 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 }
 
 // firstPeers are the peer URLs that a proxy without a file begins with.
-func firstPeers(ctx context.Context, cfg *config.Config, log *zap.Logger) ([]string, error) {
+func firstPeers(ctx context.Context, cfg *config.Config, network host.Network, log *zap.Logger) ([]string, error) {
 	members, err := cfg.InitialCluster, cfg.CheckDiscovery()
 	switch d := cfg.Discovery; {
 	case d.URL != "":
-		members, err = bootstrap.Discovery(cfg, log).Members(ctx)
+		members, err = bootstrap.Discovery(cfg, network, log).Members(ctx)
 	case d.SRV != "":
 		members, err = discovery.DNS{Domain: d.SRV, Suffix: d.SRVName, Logger: log}.Members(ctx, "", nil)
 	}

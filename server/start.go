@@ -61,7 +61,7 @@ func Start(cfg *config.Config, o Options) (Process, error) {
 		o.Settled = func([]string, bool) {}
 	}
 	s := &supervisor{cfg: cfg, options: o, log: o.Logger.Named(logServer), done: make(chan struct{})}
-	s.life, s.end = context.WithCancel(host.WithNetwork(context.Background(), o.Network))
+	s.life, s.end = context.WithCancel(context.Background())
 	var settled sync.Once
 	s.options.Opening, s.options.Started = sync.OnceFunc(o.Opening), sync.OnceFunc(o.Started)
 	s.options.Settled = func(urls []string, first bool) { settled.Do(func() { o.Settled(urls, first) }) }

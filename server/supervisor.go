@@ -64,7 +64,7 @@ func (s *supervisor) run() error {
 // runMember starts the member or the proxy, and returns why it has ended.
 func (s *supervisor) runMember() (err error) {
 	s.begin, err = bootstrap.Prepare(s.life, s.noRepair, enroll.Setup{
-		Config: s.cfg, Disk: host.FS(), Logger: s.log,
+		Config: s.cfg, Disk: host.FS(), Network: s.options.Network, Logger: s.log,
 		Hosts:      func() []string { return ports.Hosts(s.cfg) },
 		PeerClient: func() (*http.Client, error) { return ports.EarlyPeerClient(s.cfg, joinTimeout) },
 		CanServe:   func() error { return ports.Check(s.cfg, s.options.Network) },

@@ -17,13 +17,10 @@ type Refusal struct {
 // Error is the text, for clients.
 func (r *Refusal) Error() string { return r.Text }
 
-// Admit is State.Admit of the applied state, for a caller that cannot list the v3 side.
-func (s *Sharing) Admit(writes []Write) error { return s.Applied().Admit(writes, nil) }
-
 // Admit returns a *Refusal for a v3 transaction that the v2 side cannot follow. writes are all that
 // the transaction will do. While a share is pending, the error may be ErrBusy.
 func (st State) Admit(writes []Write, keys Keys) error {
-	if blocksV3(st.pending, writes) || keys == nil && replacesV2(st.pending) {
+	if blocksV3(st.pending, writes) {
 		return ErrBusy
 	}
 	t := transaction{State: st, keys: keys, puts: map[string]bool{}}

@@ -67,7 +67,7 @@ func TestAdmit(t *testing.T) {
 		{"no text", []Write{{Key: "/s/a", Value: "\xff"}}, true, true},
 		{"elsewhere", []Write{put("/t/../b"), put("/s")}, false, false},
 	} {
-		err := s.Admit(row.writes)
+		err := s.Applied().Admit(row.writes, nil)
 		var refusal *Refusal
 		if errors.As(err, &refusal) != row.refused || row.refused && refusal.Invalid != row.invalid {
 			t.Errorf("%s: %v", row.name, err)

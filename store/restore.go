@@ -31,9 +31,6 @@ func (s *Store) Prepare(r io.Reader) (install func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("store snapshot: %w", err)
 	}
-	if state.v3 && s.options.OnlyV2 {
-		return nil, ErrHasV3
-	}
 	state.prepare()
 	return func() { s.install(state) }, nil
 }

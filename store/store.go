@@ -26,13 +26,7 @@ type Options struct {
 	HistoryBytes int64
 	// Now only fills the TTL that events show; nil means time.Now. No decision depends on it.
 	Now func() time.Time
-	// OnlyV2 makes Prepare refuse a state with View.V3, for who has no use for half of it.
-	OnlyV2 bool
 }
-
-// ErrHasV3 refuses to take the v2 keys without those of etcd's v3 API, which are in a database beside them.
-var ErrHasV3 = errors.New("there are keys of etcd's v3 API beside those of v2, which this copy would lack; " +
-	"`pando backup FILE` saves both while the server runs")
 
 // Store is the state machine. What each method may be called from is said with it.
 type Store struct {
@@ -74,7 +68,7 @@ func New(o Options) *Store {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &Store{tree: tree.New(), hub: eventhistory.NewBounded(o.HistorySize, o.HistoryBytes), options: o}
+	s := &Store{tree: tree.New(), hub: eventhistory.New(o.HistorySize, o.HistoryBytes), options: o}
 	s.due.index, s.due.step = ttl.New(), expiryStep
 	s.tree.PutDir(clusterPrefix, tree.Attr{})
 	s.tree.PutDir(keysPrefix, tree.Attr{})

@@ -2,7 +2,6 @@ package store_test
 
 import (
 	"bytes"
-	"errors"
 	"strings"
 	"testing"
 
@@ -38,10 +37,6 @@ func TestOpensV3(t *testing.T) {
 		again := store.New(store.Options{})
 		if err := again.Restore(bytes.NewReader(image.Bytes())); err != nil || again.View().V3 != opened {
 			t.Errorf("opened %v, restored %v, %v", opened, again.View().V3, err)
-		}
-		err := store.New(store.Options{OnlyV2: true}).Restore(&image)
-		if errors.Is(err, store.ErrHasV3) != opened {
-			t.Errorf("opened %v, for who wants v2 alone: %v", opened, err)
 		}
 	}
 }

@@ -1,8 +1,8 @@
 // Package ttl keeps the paths that have a TTL, ordered by (expiration, path): what is due first, and what lies below a
 // directory that goes away.
 //
-// It promises that every call costs the logarithm of the number of paths with a TTL, and RemoveBelow that for each path it
-// removes, however many others there are. It never reads a clock: the caller says what time it is by where it stops.
+// It promises that every call costs the logarithm of the number of paths with a TTL. It never reads a clock:
+// the caller says what time it is by where it stops.
 //
 // It asks that paths are clean (absolute, no trailing slash), and that one goroutine at a time changes an Index.
 // Several may read it while none does.
@@ -10,7 +10,6 @@ package ttl
 
 import (
 	"iter"
-	"strings"
 
 	"github.com/tidwall/btree"
 )
@@ -66,25 +65,6 @@ func (x *Index) Set(path string, expiration int64) {
 func (x *Index) Remove(path string) {
 	if expiration, ok := byPath(x).Delete(path); ok {
 		byTime(x).Delete(entry{expiration: expiration, path: path})
-	}
-}
-
-// RemoveBelow takes out every path strictly below dir, not dir itself.
-func (x *Index) RemoveBelow(dir string) {
-	prefix := strings.TrimSuffix(dir, "/") + "/"
-	var below []entry
-	byPath(x).Ascend(prefix, func(path string, expiration int64) bool {
-		if !strings.HasPrefix(path, prefix) {
-			return false
-		}
-		if path != dir { // the root is its own prefix
-			below = append(below, entry{expiration: expiration, path: path})
-		}
-		return true
-	})
-	for _, e := range below {
-		byPath(x).Delete(e.path)
-		byTime(x).Delete(e)
 	}
 }
 

@@ -2,7 +2,6 @@ package ttl_test
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -41,11 +40,6 @@ func TestModel(t *testing.T) {
 				x.Remove(path)
 				delete(m, path)
 			},
-			"remove below": func(t *rapid.T) {
-				dir := paths.Draw(t, "dir")
-				x.RemoveBelow(dir)
-				maps.DeleteFunc(m, func(p string, _ int64) bool { return strings.HasPrefix(p, dir+"/") })
-			},
 			"": func(t *rapid.T) {
 				path, at, ok := x.Next()
 				if x.Len() != len(m) || ok != (len(m) > 0) || ok && (path != due(m)[0] || at != m[path]) {
@@ -61,40 +55,4 @@ func TestModel(t *testing.T) {
 			x.Remove(path)
 		}
 	})
-}
-
-func TestRemoveBelowRoot(t *testing.T) {
-	x := ttl.New()
-	for i := range 1000 {
-		x.Set(fmt.Sprintf("/%d/%d", i%7, i), int64(i))
-	}
-	x.Set("/", 1)
-	x.RemoveBelow("/")
-	if path, _, ok := x.Next(); !ok || path != "/" || x.Len() != 1 {
-		t.Errorf("left are %d, first %q", x.Len(), path)
-	}
-}
-
-// BenchmarkRemoveBelow removes ten paths among so many others: the time has to be nearly the same.
-func BenchmarkRemoveBelow(b *testing.B) {
-	for _, others := range []int{1000, 300_000} {
-		b.Run(fmt.Sprintf("others=%d", others), func(b *testing.B) {
-			x := ttl.New()
-			for i := range others {
-				x.Set(fmt.Sprintf("/1/other/%d", i), int64(i))
-			}
-			var below [10]string
-			for i := range below {
-				below[i] = fmt.Sprintf("/1/dir/%d", i)
-			}
-			b.ReportAllocs()
-			b.ResetTimer()
-			for range b.N {
-				for i, path := range below {
-					x.Set(path, int64(i))
-				}
-				x.RemoveBelow("/1/dir")
-			}
-		})
-	}
 }

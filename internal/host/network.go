@@ -11,22 +11,6 @@ type Network interface {
 	Dial(ctx context.Context, address string) (net.Conn, error)
 }
 
-type networkKey struct{}
-
-// WithNetwork returns a context in which a ContextDialer dials on n.
-func WithNetwork(ctx context.Context, n Network) context.Context {
-	return context.WithValue(ctx, networkKey{}, n)
-}
-
-// ContextDialer is Dialer for the calls that a starting member makes to find its cluster. It takes
-// the Network from the context of each call.
-func ContextDialer(d *net.Dialer) func(ctx context.Context, network, address string) (net.Conn, error) {
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		n, _ := ctx.Value(networkKey{}).(Network)
-		return Dialer(n, d)(ctx, network, address)
-	}
-}
-
 // Dialer returns d.DialContext if n is nil. Otherwise it dials on n, within d.Timeout.
 func Dialer(n Network, d *net.Dialer) func(ctx context.Context, network, address string) (net.Conn, error) {
 	if n == nil {

@@ -130,7 +130,7 @@ func (o *survivors) Ask(ctx context.Context, a *ca.Authority, urls []string) (_ 
 	cfg := o.start.Config
 	client := peer.Client{HTTP: http.DefaultClient, Election: cfg.Election}
 	if a != nil {
-		client.HTTP, err = enroll.MemberClient(a, cfg)
+		client.HTTP, err = enroll.MemberClient(a, o.machine)
 	} else if !cfg.SelfManaged() {
 		client.HTTP, err = o.machine.PeerClient()
 	}

@@ -8,17 +8,18 @@ import (
 
 	"pando/config"
 	"pando/discovery"
+	"pando/internal/host"
 	"pando/tlsconfig"
 )
 
 // Discovery returns the service of --discovery.
-func Discovery(cfg *config.Config, log *zap.Logger) discovery.Service {
+func Discovery(cfg *config.Config, network host.Network, log *zap.Logger) discovery.Service {
 	if strings.HasPrefix(strings.ToLower(cfg.Discovery.URL), "https:") {
 		if missing := tlsconfig.NoSystemAuthorities(); missing != "" {
 			log.Error("the discovery service cannot be asked by https: " + missing)
 		}
 	}
-	return discovery.Service{URL: cfg.Discovery.URL, Proxy: cfg.Discovery.Proxy, Logger: log}
+	return discovery.Service{URL: cfg.Discovery.URL, Proxy: cfg.Discovery.Proxy, Network: network, Logger: log}
 }
 
 // ExplainDiscovery says what can be done about a discovery that failed, in etcd's words.

@@ -146,7 +146,7 @@ func (s *Start) initialCluster(ctx context.Context) (*config.Config, error) {
 	if err := cfg.CheckFounding(); err != nil { // a later refusal would use up the member's registration
 		return nil, err
 	}
-	members, err := Discovery(cfg, s.log).Join(ctx, config.MemberID(cfg.AdvertisePeer, cfg.Token), cfg.Name, cfg.AdvertisePeer)
+	members, err := Discovery(cfg, s.network, s.log).Join(ctx, config.MemberID(cfg.AdvertisePeer, cfg.Token), cfg.Name, cfg.AdvertisePeer)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/datadir"
+	"pando/internal/host"
 	"pando/internal/member/founding"
 	"pando/internal/peers/peer"
 	"pando/raft"
@@ -39,6 +40,7 @@ type Start struct {
 
 	life      context.Context // ends when the process is told to stop
 	disk      fsys.FS
+	network   host.Network
 	log       *zap.Logger
 	dirs      []*datadir.Held
 	forceFlag bool // the settings have --force-new-cluster
@@ -56,7 +58,7 @@ func Prepare(ctx context.Context, noRepair string, m enroll.Setup) (s *Start, er
 	cfg, log := m.Config, m.Logger
 	s = &Start{
 		Config: cfg, life: ctx, log: log, dirs: holdDirectories(cfg), initial: othersURLs(cfg),
-		forceFlag: cfg.ForceNewCluster, noRepair: noRepair,
+		forceFlag: cfg.ForceNewCluster, noRepair: noRepair, network: m.Network,
 	}
 	s.disk = sameDisks{m.Disk, s}
 	s.Journal = repair.OpenJournal(s.disk, cfg)

@@ -20,17 +20,17 @@ import (
 )
 
 // certifiedJoiner shows a member's certificate that exists only in memory.
-func certifiedJoiner(a *ca.Authority, cfg *config.Config, log *zap.Logger) (*joiner, error) {
+func certifiedJoiner(a *ca.Authority, s Setup) (*joiner, error) {
 	key, err := ca.NewKey()
 	if err != nil {
 		return nil, err
 	}
-	request := ca.Request{Kind: ca.Member, Name: cfg.Name, Lifetime: cfg.Enrollment.CertLifetime}
+	request := ca.Request{Kind: ca.Member, Name: s.Config.Name, Lifetime: s.Config.Enrollment.CertLifetime}
 	certificate, err := a.Sign(request, key.Public(), time.Now())
 	if err != nil {
 		return nil, err
 	}
-	j := newJoiner(&Token{CA: ca.FingerprintOf(a.Certificate)}, cfg.Election, log)
+	j := newJoiner(&Token{CA: ca.FingerprintOf(a.Certificate)}, s)
 	secured := j.client.Transport.(*http.Transport).TLSClientConfig
 	secured.Certificates = []tls.Certificate{{Certificate: [][]byte{certificate.Raw}, PrivateKey: key}}
 	j.secret, secured.NextProtos = nil, nil
@@ -38,8 +38,8 @@ func certifiedJoiner(a *ca.Authority, cfg *config.Config, log *zap.Logger) (*joi
 }
 
 // MemberClient returns a client for the peer ports of the cluster that has a CA. It writes no file.
-func MemberClient(a *ca.Authority, cfg *config.Config) (*http.Client, error) {
-	j, err := certifiedJoiner(a, cfg, zap.NewNop())
+func MemberClient(a *ca.Authority, s Setup) (*http.Client, error) {
+	j, err := certifiedJoiner(a, s)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func IsListed(cfg *config.Config, replies []peer.Reply) bool {
 // says that another attempt would be of no use.
 func (id *Identity) JoinWithCA(ctx context.Context, a *ca.Authority, urls []string) (final bool, err error) {
 	cfg := id.start.Config
-	j, err := certifiedJoiner(a, cfg, id.start.Logger)
+	j, err := certifiedJoiner(a, id.start)
 	if err := errors.Join(err, canCreate(cfg.DataDir)); err != nil {
 		return true, err
 	}

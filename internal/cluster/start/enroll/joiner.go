@@ -67,14 +67,14 @@ type joiner struct {
 	log    *zap.Logger
 }
 
-func newJoiner(t *Token, election time.Duration, log *zap.Logger) *joiner {
-	limit := wait.Stretch(connectTimeout, election)
-	j := &joiner{token: t, secret: t.Secret[:], log: log}
+func newJoiner(t *Token, s Setup) *joiner {
+	limit := wait.Stretch(connectTimeout, s.Config.Election)
+	j := &joiner{token: t, secret: t.Secret[:], log: s.Logger}
 	j.client = &http.Client{
 		Timeout:       answerTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			DialContext: host.ContextDialer(&net.Dialer{Timeout: limit}), TLSHandshakeTimeout: limit,
+			DialContext: host.Dialer(s.Network, &net.Dialer{Timeout: limit}), TLSHandshakeTimeout: limit,
 			DisableKeepAlives: true,
 			TLSClientConfig: &tls.Config{
 				NextProtos:         []string{Protocol, "http/1.1"},

@@ -17,6 +17,7 @@ import (
 	"pando/config"
 	"pando/fsys"
 	"pando/internal/certs/ca"
+	"pando/internal/host"
 	"pando/internal/host/netaddr"
 	"pando/internal/member/address"
 	"pando/internal/peers/peer"
@@ -24,8 +25,9 @@ import (
 
 // Setup describes a member that is about to start.
 type Setup struct {
-	Config *config.Config
-	Disk   fsys.FS
+	Config  *config.Config
+	Disk    fsys.FS
+	Network host.Network // is nil except in tests
 	// Hosts returns the names and addresses under which the member may be reached now.
 	Hosts func() []string
 	// CanServe says what would keep the member from serving. It is asked before the cluster is.
@@ -145,7 +147,7 @@ func (id *Identity) Join(ctx context.Context) error {
 	token, err := id.token, id.noToken
 	var w *welcome
 	if err == nil {
-		w, err = newJoiner(token, cfg.Election, id.start.Logger).join(ctx, cfg)
+		w, err = newJoiner(token, id.start).join(ctx, cfg)
 	}
 	if err != nil && id.state.Place != nil && !id.state.Begun && (token == nil || refusesToken(err)) {
 		id.start.Logger.Info("joining with the admission of an earlier start", zap.NamedError("token", err))

@@ -58,7 +58,7 @@ func (id *Identity) AskAboutToken(ctx context.Context, v *store.View, cluster ui
 	if token == nil || tokenTable.index(v, token.ID()) != 0 {
 		return "", true
 	}
-	j := newJoiner(token, client.Election, id.start.Logger)
+	j := newJoiner(token, id.start)
 	for at := range peer.All(ctx, client.Limit(inquiryTimeout), token.urls(), func(ctx context.Context, url string) (string, error) {
 		if !id.hasForeignToken() {
 			if r, err := client.Members(ctx, url); err != nil || r.Cluster == cluster {
