@@ -39,42 +39,40 @@ func (c *Cluster) beginHistory(query Query) (q question, end func()) {
 }
 
 // search emits the records that a question asks for, page by page.
-func (c *Cluster) search(ctx context.Context, q question, m *merge, emit func(Line) error) error {
-	m.covered = q.After
-	for q.After.before(q.UpTo) {
-		replies := c.nextPages(ctx, q, m)
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		q.After = q.UpTo
-		for _, r := range replies {
-			q.After = earlier(q.After, r.Page.Reached)
-		}
-		m.cover(replies, q.After)
-		if err := m.emit(replies, q.After, emit); err != nil {
-			return err
-		}
+func (c *Cluster) search(ctx context.Context, q question, m *merge, emit func(Line) error) (err error) {
+	for err == nil && q.After.before(q.UpTo) {
+		q.After, err = c.searchPage(ctx, q, m, emit)
 	}
-	return nil
+	return err
 }
 
-// nextPages asks each member for a page, unless the member has failed to send an earlier one.
-func (c *Cluster) nextPages(ctx context.Context, q question, m *merge) []reply {
+// searchPage emits the records of one page. It leaves out the members that have failed to send an
+// earlier page.
+func (c *Cluster) searchPage(ctx context.Context, q question, m *merge, emit func(Line) error) (reached Position, err error) {
 	members := slices.DeleteFunc(c.everybody(m.names), func(id uint64) bool { return m.silent[id] })
-	return m.usable(c.askAll(ctx, members, q), q.After)
+	replies := m.usable(c.askAll(ctx, members, q), q.After)
+	if err := ctx.Err(); err != nil {
+		return q.After, err
+	}
+	reached = q.UpTo
+	for _, r := range replies {
+		reached = earlier(reached, r.Page.Reached)
+	}
+	m.cover(replies, reached)
+	return reached, m.emit(replies, reached, emit)
 }
 
 func (c *Cluster) newMerge(q question) *merge {
 	view := c.member.View()
 	return &merge{
-		since: q.Filter.Since, names: namesIn(view), removed: view.RemovedMembers(),
+		since: q.Filter.Since, covered: q.After, names: namesIn(view), removed: view.RemovedMembers(),
 		silent: map[uint64]bool{}, unknown: map[uint64]int{},
 	}
 }
 
 // restart forgets what a search has learnt about the log, and keeps what it knows about the members.
-func (m *merge) restart() {
-	m.ended, m.holes = 0, 0
+func (m *merge) restart(after Position) {
+	m.covered, m.ended, m.holes = after, 0, 0
 	m.gaps = slices.DeleteFunc(m.gaps, func(g Gap) bool { return g.Member == "" })
 	clear(m.unknown)
 }

@@ -23,16 +23,28 @@ type Latest struct {
 	Gaps    []Gap // in the part of the log that was searched
 }
 
-// Latest returns the last records that History would emit. It searches a window at the end of the
-// log, and moves the window's start until the window has a few more records than are wanted.
+// Latest returns the last records that History would emit.
 func (c *Cluster) Latest(ctx context.Context, query Query, wanted int) (Latest, error) {
 	q, end := c.beginHistory(query)
 	defer end()
-	m, last := c.newMerge(q), q.UpTo.Entry
-	if last > firstWindow {
-		// Only for the log's first page does a member catch up, and say which refusals it has forgotten.
-		c.nextPages(ctx, q, m)
+	m := c.newMerge(q)
+	// Only for the log's first page does a member catch up, and say which refusals it has forgotten.
+	var first Latest
+	reached, err := c.searchPage(ctx, q, m, first.keep(wanted, math.MaxInt))
+	if err != nil {
+		return Latest{}, err
 	}
+	if reached == q.UpTo {
+		first.Gaps = m.finish(q.UpTo)
+		return first, nil
+	}
+	return c.searchWindows(ctx, q, m, wanted)
+}
+
+// searchWindows searches a window at the end of the log, and moves the window's start until the
+// window has a few more records than are wanted.
+func (c *Cluster) searchWindows(ctx context.Context, q question, m *merge, wanted int) (Latest, error) {
+	last := q.UpTo.Entry
 	// A window that starts after the entry sparse has too few records, and after crowded too many.
 	sparse, crowded, anyCrowded := last, uint64(0), false
 	for start := last - min(last, firstWindow); ; {
@@ -41,7 +53,9 @@ func (c *Cluster) Latest(ctx context.Context, query Query, wanted int) (Latest, 
 			most = math.MaxInt // no window is between the two
 		}
 		q.After = endOf(start)
-		found, err := c.searchWindow(ctx, q, m, wanted, most)
+		m.restart(q.After)
+		var found Latest
+		err := c.search(ctx, q, m, found.keep(wanted, most))
 		switch {
 		case errors.Is(err, errCrowded):
 			crowded, anyCrowded = start, true
@@ -61,18 +75,16 @@ func (c *Cluster) Latest(ctx context.Context, query Query, wanted int) (Latest, 
 	}
 }
 
-// searchWindow returns the last records of a question, or errCrowded if it has omitted too many.
-func (c *Cluster) searchWindow(ctx context.Context, q question, m *merge, wanted, mostOmitted int) (found Latest, err error) {
-	m.restart()
-	err = c.search(ctx, q, m, func(line Line) error {
-		if len(found.Lines) == wanted {
-			found.Lines, found.Omitted = found.Lines[1:], found.Omitted+1
+// keep returns a function that collects the last lines. It fails with errCrowded if it has omitted too many.
+func (l *Latest) keep(wanted, mostOmitted int) func(Line) error {
+	return func(line Line) error {
+		if len(l.Lines) == wanted {
+			l.Lines, l.Omitted = l.Lines[1:], l.Omitted+1
 		}
-		found.Lines = append(found.Lines, line)
-		if found.Omitted > mostOmitted {
+		l.Lines = append(l.Lines, line)
+		if l.Omitted > mostOmitted {
 			return errCrowded
 		}
 		return nil
-	})
-	return found, err
+	}
 }

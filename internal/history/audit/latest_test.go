@@ -20,6 +20,9 @@ func (n *node) questions() *int {
 	return count
 }
 
+// longKey has records that fill more than a page, although they are fewer than a hundred.
+var longKey = "/long/" + strings.Repeat("k", 500)
+
 func TestLatestIsTheEndOfTheHistory(t *testing.T) {
 	g := newGroup(t, 2, Options{Size: 64 << 20})
 	asker, other := g.members[0], g.members[1]
@@ -27,6 +30,8 @@ func TestLatestIsTheEndOfTheHistory(t *testing.T) {
 		switch {
 		case i%5000 == 0:
 			other.apply(set("/quiet"))
+		case i%250 == 0:
+			other.apply(set(longKey))
 		case i < 15_000:
 			other.apply(set(fmt.Sprint("/was-busy/", strings.Repeat("k", 40), i)))
 		default:
@@ -39,7 +44,7 @@ func TestLatestIsTheEndOfTheHistory(t *testing.T) {
 	}
 	other.apply(wide...)
 	asked := other.questions()
-	for dir, mostQuestions := range map[string]int{"/busy": 4, "/was-busy": 35, "/quiet": 4, "/none": 4, "/wide": 60} {
+	for dir, mostQuestions := range map[string]int{"/busy": 4, "/was-busy": 35, "/quiet": 1, "/none": 1, "/long": 10, "/wide": 60} {
 		query := Query{Keys: KeyV2, Key: dir, Recursive: true}
 		all, _ := asker.history(query)
 		*asked = 0
@@ -61,12 +66,14 @@ func TestLatestIsTheEndOfTheHistory(t *testing.T) {
 func TestLatestReportsEachGapOnce(t *testing.T) {
 	g := newGroup(t, 2, Options{Size: 64 << 20})
 	asker, other := g.members[0], g.members[1]
-	other.apply(set("/quiet"))
+	for range 80 {
+		other.apply(set(longKey))
+	}
 	for range 2 * firstWindow {
 		asker.apply(set("/busy"))
 	}
 	other.stop()
-	query := Query{Keys: KeyV2, Key: "/quiet"}
+	query := Query{Keys: KeyV2, Key: longKey}
 	_, want := asker.history(query)
 	latest, err := asker.cluster.Latest(t.Context(), query, 100)
 	must.Succeed(t, err)
@@ -79,7 +86,7 @@ func TestLatestWaitsForAMemberThatLags(t *testing.T) {
 	g := newGroup(t, 2, Options{Size: 64 << 20})
 	asker, other := g.members[0], g.members[1]
 	for range 2 * firstWindow {
-		asker.apply(set("/k"))
+		asker.apply(set(longKey))
 	}
 	g.entry++
 	asker.record(other, g.entry, set("/k"))
