@@ -68,7 +68,9 @@ function listOf(names, changes) {
   const added = changes.filter((change) => !change.prevIndex);
   const lines = [...changes.filter((change) => change.prevIndex), ...added.slice(0, maxNew)].map(
     ({ key, dir, prevIndex, effect }) => `${prevIndex ? '~' : '+'} ${names.title(key)}${dir ? '/' : ''}${effect ? `  (${effect})` : ''}`);
-  if (added.length > maxNew) lines.push(`+ ${added.length - maxNew} more`);
+  const unlisted = added.slice(maxNew);
+  const expiring = unlisted.filter((change) => change.effect).length;
+  if (unlisted.length) lines.push(`+ ${unlisted.length} more${expiring ? `  (${expiring} of them will expire)` : ''}`);
   return lines.join('\n');
 }
 

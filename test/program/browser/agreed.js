@@ -98,6 +98,15 @@ async function previewNamesTTLs({ page, url, show, sees, preview }) {
   await scene(page, 'import-ttls');
 }
 
+// The preview lists only the first 1,000 new keys.
+/** @param {Actor} actor */
+async function previewCountsUnlistedTTLs({ show, sees, preview }) {
+  await show('/');
+  const entries = Object.keys(manyKeys(1002)).map((key) => ({ key, value: 'x' }));
+  await preview([...entries, { key: 'last', value: 'x', ttl: 60 }]);
+  await sees('+ 3 more (1 of them will expire)');
+}
+
 // v3 has these obstacles only in a shared directory.
 /** @param {Actor} actor */
 async function previewNamesObstacles({ other, v3, show, click, sees, preview }) {
@@ -152,4 +161,4 @@ async function earlierValueOverUnsavedText({ dialog, rows, other, show, shows, v
 }
 
 runCases([doubleClick, enterIsHeld, backDuringAnImport, reloadDuringAnImport, previewNamesObstacles, sharedKeyExpires,
-  earlierValueOverUnsavedText], [dotsInAName, dotsInAnAddress, previewNamesTTLs]);
+  earlierValueOverUnsavedText], [dotsInAName, dotsInAnAddress, previewNamesTTLs, previewCountsUnlistedTTLs]);
