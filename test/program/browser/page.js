@@ -2,6 +2,7 @@
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
+const { setTimeout: sleep } = require('node:timers/promises');
 const { stripVTControlCharacters } = require('node:util');
 const { chromium } = require('playwright-core');
 
@@ -184,7 +185,8 @@ async function intercept(page, pattern, start) {
   const held = new Promise((resolve) => { arrived = resolve; });
   await page.route(pattern, arrived, { times: 1 });
   await start();
-  return held;
+  const late = sleep(patience, null, { ref: false }).then(() => assert.fail(`the page has not asked for ${pattern}`));
+  return Promise.race([held, late]);
 }
 
 // mistype tries to sign in as root with a wrong password, and gives up. Bob is signed in.

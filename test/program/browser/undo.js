@@ -107,7 +107,7 @@ async function keyInPlaceOfADirectory({ page, url, dialog, click, sees, open, un
   await open('/p');
   await undo('/p/swap');
   await previews('1 to remove', ['- /p/swap/']);
-  await hold(page, '**/v2/keys/p/swap?dir=true', () => click(/^Make 1 change/), async () => {
+  await hold(page, '**/v2/keys/p/swap/?dir=true', () => click(/^Make 1 change/), async () => {
     await remove(url, '/p/swap');
     await put(url, '/p/swap', { value: 'a+b&c', ttl: '3600' });
   });
