@@ -10,6 +10,8 @@ const rights = {
 /** @typedef {Map<string, string | null>} Keys A directory has no value, and its path ends with a slash. */
 /** @typedef {{key?: string, value: string, dir?: boolean, nodes?: KeyNode[]}} KeyNode */
 
+const asV2Root = () => ({ Authorization: 'Basic ' + btoa('root:r') });
+
 class Member {
   token = '';
   writes = 0;
@@ -21,7 +23,7 @@ class Member {
 
   /** @param {string} method @param {string} path */
   async v2(method, path) {
-    return (await this.send('/v2/keys' + path, { method, cache: 'no-store', headers: { Authorization: 'Basic ' + btoa('root:r') } })).json();
+    return (await this.send('/v2/keys' + path, { method, cache: 'no-store', headers: asV2Root() })).json();
   }
 
   /** @param {string} path @param {object} body */
@@ -33,7 +35,7 @@ class Member {
 
   /** @param {string} path @param {object} [body] */
   async auth2(path, body) {
-    const response = await this.send('/v2/auth/' + path, { method: 'PUT', body: JSON.stringify(body) });
+    const response = await this.send('/v2/auth/' + path, { method: 'PUT', body: JSON.stringify(body), headers: asV2Root() });
     if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
   }
 
@@ -54,8 +56,8 @@ class Member {
       await this.v3('auth/user/grant', { user: name, role: name });
     }
     await this.auth2('roles/guest', { role: 'guest', permissions: { kv: {} } });
-    await this.auth2('enable');
     await this.v3('auth/enable', {});
+    await this.auth2('enable');
   }
 
   async signIn() {
@@ -97,4 +99,4 @@ class Member {
   }
 }
 
-module.exports = { rights, Member };
+module.exports = { asV2Root, rights, Member };
