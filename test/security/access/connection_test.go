@@ -16,14 +16,15 @@ import (
 // A connection remembers its last login, but not beyond a change of that user or of the header.
 func TestLoginsOnOneConnection(t *testing.T) {
 	ca := certs.NewAuthority(t, "ca")
+	own := ca.Sign(t, certs.Leaf{Name: "server"})
 	for name, c := range map[string]struct {
 		tls   *tls.Config
 		flags []string
 		major int // of HTTP
 	}{
 		"plain":  {nil, nil, 1},
-		"TLS":    {ca.Client(), portFlags(t, ca, ""), 1},
-		"HTTP-2": {ca.Client(), portFlags(t, ca, ""), 2},
+		"TLS":    {ca.Client(), own.Flags(), 1},
+		"HTTP-2": {ca.Client(), own.Flags(), 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

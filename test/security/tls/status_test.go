@@ -33,7 +33,8 @@ func TestARevokedCertificateIsNotOverdue(t *testing.T) {
 func TestPasswordsCanProtectAPortThatDemandsNoCertificate(t *testing.T) {
 	t.Parallel()
 	const (
-		v2      = "user add root:pw; auth enable"
+		guest   = "; -u root:pw role grant guest --path /* --readwrite" // as etcdctl leaves that role
+		v2      = "user add root:pw; auth enable" + guest
 		noGuest = "-u root:pw role remove guest"
 		v3      = "-u root:pw --v3 user add root:pw; -u root:pw --v3 auth enable"
 	)
@@ -42,7 +43,7 @@ func TestPasswordsCanProtectAPortThatDemandsNoCertificate(t *testing.T) {
 		"":                  {v2, noGuest}, // v3 stays closed
 		"--enable-v3":       {v2, noGuest, v3},
 		"--enable-v2=false": {v3},
-		"--enable-v2":       {v3, "-u root:pw user add root:pw; -u root:pw auth enable", noGuest},
+		"--enable-v2":       {v3, "-u root:pw user add root:pw; -u root:pw auth enable" + guest, noGuest},
 	} {
 		a := newAuthorities(t)
 		args := append(a.server.Flags("--trusted-ca-file", a.ca.File, "--client-cert-auth=false", "--bcrypt-cost=4"), strings.Fields(flags)...)
