@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"pando/backup"
 	"pando/client"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
@@ -19,12 +18,13 @@ func TestRestoreGivesOutNoIndexAgain(t *testing.T) {
 	snapshot := saved(t, s)
 	must.Succeed(t, s.Stop())
 	const revision = 2
+	const usual = 100_000_000 // with ten times as much, the third restore would pass the 32 bits of old clients
 	for name, c := range map[string]struct {
 		args []string
 		jump int64
 	}{
-		"a backup":             {[]string{file}, backup.DefaultBump},
-		"a directory":          {[]string{s.Dir}, backup.DefaultBump},
+		"a backup":             {[]string{file}, usual},
+		"a directory":          {[]string{s.Dir}, usual},
 		"no jump":              {[]string{file, "--bump-index", "0"}, 0},
 		"a v3 snapshot":        {[]string{snapshot}, 0},
 		"a raised v3 snapshot": {[]string{snapshot, "--bump-index", "5000"}, 5000},
@@ -32,7 +32,7 @@ func TestRestoreGivesOutNoIndexAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := newPath(t)
 			out := server.Pando(t, append([]string{"restore", "--data-dir", dir}, c.args...)...)
-			if want := c.jump == backup.DefaultBump; strings.Contains(out, "jumped ahead") != want {
+			if want := c.jump == usual; strings.Contains(out, "jumped ahead") != want {
 				t.Errorf("want a note of the jump: %t, got %q", want, out)
 			}
 			restored := server.Start(t, server.Options{Dir: dir})
