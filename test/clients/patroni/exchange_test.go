@@ -51,20 +51,20 @@ func TestPatroniMovesFromOldEtcdAndBack(t *testing.T) {
 	t.Run("plain", func(t *testing.T) {
 		etcds := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Binary: etcd})
 		d := newDatabase(t, etcds, v2{t, etcds}, 2)
-		d.moveThereAndBack(etcd, func() string { return d.pando("migrate", "status") })
+		d.moveThereAndBack(etcd, "--endpoints", strings.Join(cluster.Endpoints(etcds.Members()), ","), "migrate", "status")
 	})
 	t.Run("TLS and passwords", func(t *testing.T) {
 		secure := startSecure(t, etcd)
 		secure.protectV2()
 		secure.pando("root", "migrate check")
 		d := &database{t: t, pandos: secure.pandos, api: v2{t, secure.pandos}, members: []*member{secure.newMember("etcd")}}
-		d.moveThereAndBack(etcd, func() string { return server.Pando(t, secure.args("root", "migrate status")...) })
+		d.moveThereAndBack(etcd, secure.args("root", "migrate status")...)
 	})
 }
 
-// moveThereAndBack requires that the primary keeps its lock and takes every write. status runs
-// `pando migrate status`.
-func (d *database) moveThereAndBack(etcd cluster.Binary, status func() string) {
+// moveThereAndBack requires that the primary keeps its lock and takes every write. status has the
+// arguments of `pando migrate status`.
+func (d *database) moveThereAndBack(etcd cluster.Binary, status ...string) {
 	d.bootstrap()
 	defer d.keepWriting()()
 	for _, program := range []cluster.Binary{cluster.At(d.t, ""), etcd} {
@@ -75,7 +75,10 @@ func (d *database) moveThereAndBack(etcd cluster.Binary, status func() string) {
 			server.Until(d.t, m.Name+" is healthy", m.Healthy)
 			d.awaitCycles(2)
 			if i < 2 {
-				server.Until(d.t, "equal keys", func() bool { return strings.Contains(status(), "agree on m0, m1 and m2") })
+				server.Until(d.t, "equal keys", func() bool {
+					out, exit := server.TryPando(d.t, status...)
+					return exit == 0 && strings.Contains(out, "agree on m0, m1 and m2")
+				})
 			}
 		}
 	}
