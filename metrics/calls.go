@@ -53,7 +53,7 @@ func (m *Metrics) Method(name, kind string) (began func(), ended func(code codes
 	return func() { c.started.Add(1) }, c.ended
 }
 
-// Messages implements v3.DetailObserver, as Called does.
+// Messages implements v3.Observer, as Called does.
 func (m *Metrics) Messages(name string) (received, sent func()) {
 	m.calls.mu.Lock()
 	defer m.calls.mu.Unlock()

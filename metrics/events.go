@@ -103,7 +103,7 @@ func (m *Metrics) ReadWaited(took time.Duration, failed bool) {
 	}
 }
 
-// LeaseExpired implements v3.DetailObserver.
+// LeaseExpired implements v3.Observer.
 func (m *Metrics) LeaseExpired() { m.events.expiredLeases.Inc() }
 
 // Health implements httpapi.Observer.

@@ -25,7 +25,7 @@ func (m *maintenanceServer) alarmed() bool {
 func (m *maintenanceServer) alarms() v3db.Alarms {
 	all := slices.Clone(m.db.Alarms())
 	if m.alarmed() {
-		all = append(all, &pb.AlarmMember{MemberID: m.member.StatusV3().MemberID, Alarm: pb.AlarmType_NOSPACE})
+		all = append(all, &pb.AlarmMember{MemberID: m.member.Status().MemberID, Alarm: pb.AlarmType_NOSPACE})
 	}
 	for _, id := range m.differing() {
 		all = append(all, &pb.AlarmMember{MemberID: id, Alarm: pb.AlarmType_CORRUPT})
@@ -103,7 +103,7 @@ func (m *maintenanceServer) raise(ctx context.Context, a *pb.AlarmMember) ([]*pb
 // the alarm yet, and must not report that there is none.
 func (m *maintenanceServer) disarm(ctx context.Context, a *pb.AlarmMember, current bool) (ended []*pb.AlarmMember, err error) {
 	if !current && !m.alarms().Has(a) {
-		if err := m.member.BarrierV3(ctx); err != nil {
+		if err := m.member.ReadBarrier(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -115,7 +115,7 @@ func (m *maintenanceServer) disarm(ctx context.Context, a *pb.AlarmMember, curre
 	switch {
 	case a.Alarm == pb.AlarmType_CORRUPT && slices.Contains(m.differing(), a.MemberID):
 		m.options.Comparison.Request() // only a comparison ends this alarm
-	case a.Alarm == pb.AlarmType_NOSPACE && a.MemberID == m.member.StatusV3().MemberID && m.alarmed():
+	case a.Alarm == pb.AlarmType_NOSPACE && a.MemberID == m.member.Status().MemberID && m.alarmed():
 		m.db.Space().Disarm()
 		ended = []*pb.AlarmMember{a}
 	}

@@ -113,14 +113,14 @@ func (a *authorizer) awaitState(ctx context.Context, method string, request any)
 		return errUnreadable
 	}
 	if method == pb.Maintenance_MoveLeader_FullMethodName && a.member.Healthy() {
-		return a.member.BarrierV3(ctx) // it has no entry that a change of the rules could overtake
+		return a.member.ReadBarrier(ctx) // it has no entry that a change of the rules could overtake
 	}
 	if err := a.member.AwaitV3(ctx); err != nil || a.options.Guard.CaughtUp() {
 		return err
 	}
 	class := access.ClassOf(method, request)
 	if class == access.Server || class == access.Users || changesKeys(request) {
-		return a.member.BarrierV3(ctx) // see access.Guard.CatchUp
+		return a.member.ReadBarrier(ctx) // see access.Guard.CatchUp
 	}
 	return nil
 }
@@ -247,7 +247,7 @@ func (a *authorizer) authorizeUser(ctx context.Context, may rule) (context.Conte
 			return ctx, errSwitched
 		case err == nil:
 			return context.WithValue(ctx, callerKey{}, who), nil
-		case caughtUp || !a.member.Healthy() || a.member.BarrierV3(ctx) != nil:
+		case caughtUp || !a.member.Healthy() || a.member.ReadBarrier(ctx) != nil:
 			return nil, err
 		}
 	}

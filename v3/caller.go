@@ -65,7 +65,7 @@ func (c *callers) caller(ctx context.Context, users auth.AuthStore) (*auth.AuthI
 	who, err := users.AuthInfoFromCtx(ctx)
 	if errors.Is(err, auth.ErrInvalidAuthToken) || who != nil && who.Revision > users.Revision() {
 		// Another member may have given the token out, and this one does not know of it yet.
-		if err := c.member.BarrierV3(ctx); err != nil {
+		if err := c.member.ReadBarrier(ctx); err != nil {
 			return nil, err
 		}
 		who, err = users.AuthInfoFromCtx(ctx)

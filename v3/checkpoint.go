@@ -120,7 +120,7 @@ func (p *primary) keepCheckpoints(leading context.Context, term uint64, c *check
 			}
 		case <-next.C:
 			leases := p.db.Lessor().Leases()
-			if !compat.Published(p.options.Store.View()).HasFirstRelease() && p.etcd3() == "" {
+			if !compat.Published(p.db.Options().Store.View()).HasFirstRelease() && p.etcd3() == "" {
 				p.writeCheckpoints(leading, term, c.due(leases, pause))
 			}
 			pause = time.Duration(len(leases)) * checkpointPausePerLease

@@ -12,14 +12,15 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/v3db"
 	"pando/share"
 	"pando/store"
 )
 
 // opened is a database that the entry at index 5 has opened.
-func opened(t *testing.T, path string, last uint64) *Database {
+func opened(t *testing.T, path string, last uint64) *v3db.Database {
 	t.Helper()
-	d := New(path, share.New(store.New(store.Options{})), Options{Logger: zap.NewNop()})
+	d := v3db.New(path, share.New(store.New(store.Options{})), v3db.Options{Logger: zap.NewNop()})
 	t.Cleanup(func() { d.Close() })
 	if err := errors.Join(d.Begin(0, last, false), d.Open(5, 1)); err != nil {
 		t.Fatal(err)
@@ -27,7 +28,7 @@ func opened(t *testing.T, path string, last uint64) *Database {
 	return d
 }
 
-func applyAt(t *testing.T, d *Database, index uint64, r *pb.InternalRaftRequest) {
+func applyAt(t *testing.T, d *v3db.Database, index uint64, r *pb.InternalRaftRequest) {
 	t.Helper()
 	data, err := proto.Marshal(r)
 	if err != nil {
@@ -43,7 +44,7 @@ func checkpointsOf(all ...*pb.LeaseCheckpoint) *pb.InternalRaftRequest {
 }
 
 // withCheckpoint has two leases of 1000 s, as a leader finds them after a restart. Lease 1 has 500 s left.
-func withCheckpoint(t *testing.T) *Database {
+func withCheckpoint(t *testing.T) *v3db.Database {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "db")
 	d := opened(t, path, 4)

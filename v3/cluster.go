@@ -3,28 +3,37 @@ package v3
 import (
 	"context"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/conn/ability"
 	"pando/internal/logs/logmark"
+	"pando/store"
 	"pando/urls"
 )
 
 // Membership is what Member knows and changes of the cluster. Changes are safe in any order: a new member votes as soon as it has
 // caught up.
 type Membership interface {
-	// MembersV3 lists the members of the cluster.
-	MembersV3() []*pb.Member
-	// AddMemberV3 adds a member and returns its ID.
-	AddMemberV3(ctx context.Context, peerURLs []string) (id uint64, err error)
-	UpdateMemberV3(ctx context.Context, id uint64, peerURLs []string) error
-	RemoveMemberV3(ctx context.Context, id uint64) error
-	// MoveLeaderV3 returns when another member leads, if this one did.
-	MoveLeaderV3(ctx context.Context, to uint64) error
+	// ListedMembers lists the members of the cluster, and Learners the members that do not vote.
+	ListedMembers() []store.Member
+	Learners() []uint64
+	// AwaitMemberList waits until the member list can lead clients to the cluster.
+	AwaitMemberList(ctx context.Context, patience time.Duration) error
+	AddMember(ctx context.Context, peerURLs []string) (store.Member, error)
+	// AddStandby adds a learner that has no vote until a client promotes it.
+	AddStandby(ctx context.Context, peerURLs []string) (id uint64, err error)
+	// IsStandby reports whether a member is such a learner. It does not wait.
+	IsStandby(id uint64) bool
+	// Promote returns when a learner votes. It gives the learner a moment to catch up. token is the client's.
+	Promote(ctx context.Context, id uint64, token string) error
+	UpdateMember(ctx context.Context, id uint64, peerURLs []string) error
+	RemoveMember(ctx context.Context, id uint64) error
+	// MoveLeader returns when another member leads, if this one did.
+	MoveLeader(ctx context.Context, to uint64) error
 }
 
 type clusterServer struct {
@@ -34,39 +43,42 @@ type clusterServer struct {
 
 // MemberList implements pb.ClusterServer, as the other methods do.
 func (c *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	if starting, ok := c.member.(ability.FailoverServer); ok {
-		if err := starting.AwaitMemberList(ctx, 0); err != nil {
-			return nil, asStatus(err)
-		}
+	if err := c.member.AwaitMemberList(ctx, 0); err != nil {
+		return nil, asStatus(err)
 	}
 	if r.Linearizable {
-		if err := c.member.BarrierV3(ctx); err != nil {
+		if err := c.member.ReadBarrier(ctx); err != nil {
 			return nil, asStatus(err)
 		}
 	}
-	return &pb.MemberListResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
+	return &pb.MemberListResponse{Header: c.header(0), Members: c.members()}, nil
+}
+
+// members returns the member list as clients get it.
+func (c *core) members() (list []*pb.Member) {
+	learners := c.member.Learners()
+	for _, m := range c.member.ListedMembers() {
+		list = append(list, &pb.Member{
+			ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, IsLearner: slices.Contains(learners, m.ID),
+		})
+	}
+	return list
 }
 
 // listAfterChange returns the member list for the response to a change.
 func (c *clusterServer) listAfterChange(ctx context.Context) []*pb.Member {
-	if starting, ok := c.member.(ability.FailoverServer); ok {
-		_ = starting.AwaitMemberList(ctx, 0) // the change has succeeded in any case
-	}
-	return c.member.MembersV3()
+	_ = c.member.AwaitMemberList(ctx, 0) // the change has succeeded in any case
+	return c.members()
 }
 
 // MemberAdd adds a member. Each begins as a learner. The answer says so only if the client asked for
 // one, because any other votes as soon as it has caught up.
 func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
-	add := c.member.AddMemberV3
-	if r.IsLearner {
-		add = c.options.Learners.AddStandbyV3
-	}
 	peerURLs, err := parsePeerURLs(r.PeerURLs)
 	if err != nil {
 		return nil, err
 	}
-	id, err := add(ctx, peerURLs)
+	id, err := c.add(ctx, peerURLs, r.IsLearner)
 	if err != nil {
 		return nil, asStatus(err)
 	}
@@ -78,13 +90,21 @@ func (c *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	return answer, nil
 }
 
+func (c *clusterServer) add(ctx context.Context, peerURLs []string, standby bool) (id uint64, err error) {
+	if standby {
+		return c.member.AddStandby(ctx, peerURLs)
+	}
+	added, err := c.member.AddMember(ctx, peerURLs)
+	return added.ID, err
+}
+
 // MemberUpdate gives a member other peer URLs.
 func (c *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (*pb.MemberUpdateResponse, error) {
 	peerURLs, err := parsePeerURLs(r.PeerURLs)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.member.UpdateMemberV3(ctx, r.ID, peerURLs); err != nil {
+	if err := c.member.UpdateMember(ctx, r.ID, peerURLs); err != nil {
 		return nil, asStatus(err)
 	}
 	return &pb.MemberUpdateResponse{Header: c.header(0), Members: c.listAfterChange(ctx)}, nil
@@ -92,7 +112,7 @@ func (c *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequ
 
 // MemberRemove removes a member for good.
 func (c *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
-	if err := c.member.RemoveMemberV3(ctx, r.ID); err != nil {
+	if err := c.member.RemoveMember(ctx, r.ID); err != nil {
 		return nil, asStatus(err)
 	}
 	// A member that has removed itself may never apply that change.
@@ -115,7 +135,7 @@ func indexOf(members []*pb.Member, id uint64) int {
 
 // MoveLeader hands the leadership to another member.
 func (m *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
-	at, members := m.member.StatusV3(), m.member.MembersV3()
+	at, members := m.member.Status(), m.members()
 	i := indexOf(members, r.TargetID)
 	switch {
 	case at.Leader != at.MemberID:
@@ -123,7 +143,7 @@ func (m *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 	case i < 0 || members[i].IsLearner:
 		return nil, rpctypes.ErrGRPCBadLeaderTransferee
 	case r.TargetID != at.MemberID:
-		if err := m.member.MoveLeaderV3(ctx, r.TargetID); err != nil {
+		if err := m.member.MoveLeader(ctx, r.TargetID); err != nil {
 			return nil, asStatus(err)
 		}
 		m.log.Info("a client has moved the leadership to "+members[i].Name, logmark.Routine, logmark.Clients)

@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.uber.org/zap"
 
-	"pando/internal/conn/ability"
 	"pando/internal/v3db"
 	"pando/internal/wait"
 )
@@ -60,7 +59,7 @@ func (s *Server) compactAlone() {
 // forget compacts the history up to a revision. Only the leader does it. What fails is tried again after the next look.
 // By default, a small history stays: etcd keeps all revisions, and some clients never recover from a compacted watch.
 func (s *Server) forget(revision int64) {
-	if st := s.member.StatusV3(); st.Leader != st.MemberID || s.serving().Err() != nil {
+	if st := s.member.Status(); st.Leader != st.MemberID || s.serving().Err() != nil {
 		return
 	}
 	if s.options.KeepByDefault && (s.etcd3() != "" || !s.compactionPays()) {
@@ -77,8 +76,7 @@ func (s *Server) compactionPays() bool {
 	if s.db.Space().Exhausted() || !s.db.Space().Small() {
 		return true
 	}
-	asker, ok := s.member.(ability.SpaceAsker)
-	return ok && asker.PeerNeedsCompaction(s.life)
+	return s.member.PeerNeedsCompaction(s.life)
 }
 
 // history decides which revisions are old.

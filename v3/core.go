@@ -5,11 +5,13 @@ import (
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
 	"pando/internal/logs/logmark"
 	"pando/internal/logs/seldom"
 	"pando/internal/v3db"
+	"pando/raft"
 )
 
 // Member is what the services need of the member that they run in. Any goroutine may call its methods, none of which takes longer
@@ -17,41 +19,45 @@ import (
 type Member interface {
 	// OpenV3 returns when the database is open. It puts the opening entry into the log if there is none.
 	OpenV3(ctx context.Context) error
-	// ProposeV3 puts an entry into the log and returns what Database.Apply returned for it. id is one of NextID, and in data.
-	ProposeV3(ctx context.Context, id uint64, data []byte) (result any, took Timing, err error)
+	// Propose puts an entry into the log and returns what Database.Apply returned for it. id is one of NextID, and in data.
+	Propose(ctx context.Context, id uint64, data []byte) (result any, took raft.Timing, err error)
 	NextID() uint64
-	// ProposeV3InTerm is ProposeV3 for what only the leader of that term may say: otherwise it comes to nothing.
-	ProposeV3InTerm(ctx context.Context, term, id uint64, data []byte) (any, error)
-	// LeaderV3 returns the member that leads, 0 if none does. changed is closed when that changes.
-	LeaderV3() (leader uint64, changed <-chan struct{})
+	// ProposeAsLeader is Propose for what only the leader of that term may say: otherwise it comes to nothing.
+	ProposeAsLeader(ctx context.Context, term, id uint64, data []byte) (any, error)
+	// WatchLeader returns the member that leads, 0 if none does. changed is closed when that changes.
+	WatchLeader() (leader uint64, changed <-chan struct{})
 	// AskV3 has Server.Answer called on another member, and returns what that has returned. It takes no longer than an election.
 	AskV3(ctx context.Context, member uint64, question []byte) (status int, answer []byte, err error)
-	// AwaitV3 waits for that, too, but no longer than a request may take. It refuses reads where keys are missing that etcd 3 had.
+	// AwaitV3 waits for Opened, but no longer than a request may take. It refuses reads where keys are missing that etcd 3 had.
 	AwaitV3(ctx context.Context) error
-	// ReadyV3 is closed when the log has been replayed.
-	ReadyV3() <-chan struct{}
-	// BarrierV3 returns when everything that was acknowledged before the call has been applied here.
-	BarrierV3(ctx context.Context) error
+	// Opened is closed when the member has completed its start.
+	Opened() <-chan struct{}
+	// AwaitOpen waits for Opened.
+	AwaitOpen(ctx context.Context) error
+	// ReadBarrier returns when everything that was acknowledged before the call has been applied here.
+	ReadBarrier(ctx context.Context) error
+	// ConfirmLeader is ReadBarrier without the wait for entries to be applied.
+	ConfirmLeader(ctx context.Context) error
+	// Unapplied lists the entries of the log that wait to be applied.
+	Unapplied() []*raftpb.Entry
+	// Current reports whether this is the only member, and ReadBarrier would not wait.
+	Current() bool
+	// PeerNeedsCompaction asks the other members whether their databases need a compaction.
+	PeerNeedsCompaction(ctx context.Context) bool
 	// Healthy reports whether the member has a leader and can write.
 	Healthy() bool
-	// StatusV3 says who and where the member is.
-	StatusV3() Status
+	// Status says who and where the member is.
+	Status() raft.Status
+	MemberID() uint64
 	Membership
-}
-
-// Status is what the member knows of itself.
-type Status struct {
-	ClusterID, MemberID, Leader uint64 // Leader is 0 if none is known
-	Term, Applied               uint64
 }
 
 // core is what all parts of a Server stand on: the member, its database, and their lifetime.
 type core struct {
 	member  Member
-	db      *Database
+	db      *v3db.Database
 	reader  *v3db.Reader
 	options Options
-	details DetailObserver
 	log     *zap.Logger
 	lines   seldom.Limiter  // of warnSeldom
 	life    context.Context // of what the member does by itself; ends when a stop begins
@@ -75,7 +81,7 @@ func (c *core) fill(h *pb.ResponseHeader) *pb.ResponseHeader {
 	if h.Revision == 0 {
 		h.Revision = c.db.KV().Rev()
 	}
-	st := c.member.StatusV3()
+	st := c.member.Status()
 	h.ClusterId, h.MemberId, h.RaftTerm = st.ClusterID, st.MemberID, st.Term
 	return h
 }
@@ -86,5 +92,5 @@ func (c *core) read(ctx context.Context, serializable bool) error {
 		c.db.AwaitShown()
 		return err
 	}
-	return c.member.BarrierV3(ctx)
+	return c.member.ReadBarrier(ctx)
 }

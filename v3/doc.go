@@ -54,5 +54,4 @@
 //	authorization.go  the check of each call against its class in package access
 //	costs.go          the wait for a place that its cost needs
 //	codec.go          gRPC's messages, and what keeps every entry readable
-//	released.go       the released names of package v3db
 package v3

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/compat"
-	"pando/internal/conn/ability"
 	"pando/internal/v3db"
 )
 
@@ -20,6 +19,8 @@ import (
 type Etcd3 interface {
 	// Version is "3.2" to "3.5" if such an etcd may apply what is proposed now, and otherwise "".
 	Version() string
+	// Migrating tells a live move from a stopped move whose last member has not started.
+	Migrating() bool
 	// RightsDiffer returns an error if a member checks the rights of users differently.
 	RightsDiffer() error
 	// AskAboutLease posts to a path of the leader's peer port.
@@ -51,8 +52,7 @@ func (p *proposer) alikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) 
 	if p.etcd3() == "" {
 		return nil
 	}
-	move, ok := p.options.Etcd3.(ability.LiveMover)
-	if ok && move.Migrating() && compat.IsOldEtcd(p.etcd3()) && !cleansUp(r) {
+	if p.options.Etcd3.Migrating() && compat.IsOldEtcd(p.etcd3()) && !cleansUp(r) {
 		return v3db.NotBesideEtcd("during a live move from etcd 3.2 or 3.3, the v3 API is read-only, " +
 			"and has no logins, until `pando migrate finish`")
 	}

@@ -12,34 +12,12 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Learners adds and promotes standbys: learners that a client has asked for. A standby gets the log
-// and has no vote until a client promotes it. Any goroutine may call the methods.
-type Learners interface {
-	// StandbyV3 reports whether this member is a standby. It does not wait.
-	StandbyV3() bool
-	// AddStandbyV3 is Membership.AddMemberV3 for a standby.
-	AddStandbyV3(ctx context.Context, peerURLs []string) (id uint64, err error)
-	// PromoteMemberV3 returns when a learner votes. It gives the learner a moment to catch up.
-	PromoteMemberV3(ctx context.Context, id uint64) error
-}
-
-// noLearners stands in where Options has none.
-type noLearners struct{}
-
-func (noLearners) StandbyV3() bool { return false }
-
-func (noLearners) AddStandbyV3(context.Context, []string) (uint64, error) {
-	return 0, rpctypes.ErrGRPCNotCapable
-}
-
-func (noLearners) PromoteMemberV3(context.Context, uint64) error { return rpctypes.ErrGRPCNotCapable }
-
 // MemberPromote gives a learner its vote.
 func (c *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
-	if err := c.options.Learners.PromoteMemberV3(ctx, r.ID); err != nil {
+	if err := c.member.Promote(ctx, r.ID, TokenOf(ctx)); err != nil {
 		return nil, asStatus(err)
 	}
-	return &pb.MemberPromoteResponse{Header: c.header(0), Members: c.member.MembersV3()}, nil
+	return &pb.MemberPromoteResponse{Header: c.header(0), Members: c.members()}, nil
 }
 
 // servedByStandby are the calls that a standby answers, besides serializable ranges. etcd's learner
@@ -56,7 +34,7 @@ var servedByStandby = map[string]bool{
 // stream. It comes after the authorization, which waits until the member knows what it is.
 func (c *core) refuseAtStandby(ctx context.Context, method string, request any) error {
 	read, _ := request.(*pb.RangeRequest)
-	if !c.options.Learners.StandbyV3() || servedByStandby[method] || read.GetSerializable() {
+	if !c.member.IsStandby(c.member.MemberID()) || servedByStandby[method] || read.GetSerializable() {
 		return nil
 	}
 	var minor int

@@ -81,7 +81,7 @@ func (a *authServer) checkPassword(ctx context.Context, r *pb.AuthenticateReques
 	defer timePassword(ctx, time.Now())
 	users := a.db.Users()
 	revision = users.Revision()
-	err = a.verify(ctx, v2auth.Credentials{User: r.Name, Password: r.Password, From: from(ctx)})
+	err = a.options.Guard.CheckPasswordV3(ctx, v2auth.Credentials{User: r.Name, Password: r.Password, From: from(ctx)})
 	switch {
 	case err == nil:
 		return revision, nil
@@ -93,22 +93,6 @@ func (a *authServer) checkPassword(ctx context.Context, r *pb.AuthenticateReques
 		return 0, auth.ErrNoPasswordUser
 	}
 	return 0, auth.ErrAuthFailed
-}
-
-// verify asks the guard, which remembers passwords. A Server without Options.Guard checks every login.
-func (a *authServer) verify(ctx context.Context, who v2auth.Credentials) error {
-	if a.options.Guard.ChecksPasswords() {
-		return a.options.Guard.CheckPasswordV3(ctx, who)
-	}
-	wrong := false
-	err := a.options.Verify(ctx, who.User, who.From, func() bool {
-		wrong = !a.db.Users().HasPassword(who.User, who.Password)
-		return !wrong
-	})
-	if wrong {
-		return v2auth.ErrWrongPassword
-	}
-	return err
 }
 
 // busy is the error for a client that did not get its turn.

@@ -25,17 +25,15 @@ type maintenanceServer struct {
 // Status implements pb.MaintenanceServer, as the other methods do. It waits until the member serves
 // keys, because tools compact at the revision that it reports.
 func (m *maintenanceServer) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
-	if await := m.options.AwaitOpen; await != nil {
-		if err := await(ctx); err != nil {
-			return nil, asStatus(err)
-		}
+	if err := m.member.AwaitOpen(ctx); err != nil {
+		return nil, asStatus(err)
 	}
-	st := m.member.StatusV3()
+	st := m.member.Status()
 	answer := &pb.StatusResponse{
 		Header: m.header(0), Version: Version, Leader: st.Leader,
 		RaftIndex: st.Applied, RaftAppliedIndex: st.Applied, RaftTerm: st.Term,
 	}
-	members := m.member.MembersV3()
+	members := m.members()
 	if i := indexOf(members, st.MemberID); i >= 0 {
 		answer.IsLearner = members[i].IsLearner
 	}
@@ -43,7 +41,7 @@ func (m *maintenanceServer) Status(ctx context.Context, _ *pb.StatusRequest) (*p
 		answer.Errors = []string{"etcdserver: no leader"}
 	}
 	answer.DbSize, answer.DbSizeInUse = m.reader.Sizes()
-	if answer.DbSizeQuota = m.options.QuotaBytes; answer.DbSizeQuota == 0 {
+	if answer.DbSizeQuota = m.db.Options().QuotaBytes; answer.DbSizeQuota == 0 {
 		answer.DbSizeQuota = -1 // as it is given for none
 	}
 	for _, a := range m.alarms() {

@@ -19,6 +19,7 @@ import (
 	"pando/internal/history/traffic"
 	"pando/internal/logs/logmark"
 	"pando/internal/member/refusals"
+	"pando/raft"
 	"pando/slowlog"
 )
 
@@ -31,31 +32,13 @@ type Observer interface {
 	Received(bytes int)
 	KeyV3(key string) // is called for each call about keys, with the first of them
 	Slow()            // is called for each call that is logged for its time, or would be
-}
-
-// DetailObserver is what an Observer implements to count more.
-type DetailObserver interface {
 	// Messages returns the functions to call for each message of a stream. It is called once for
-	// each method, after Observer.Method.
+	// each method, after Method.
 	Messages(method string) (received, sent func())
 	// Called is told of each call, with the version of the API that its client names, if any.
 	Called(stream bool, version string)
 	// LeaseExpired is called when this member has ended a lease whose time was up.
 	LeaseExpired()
-}
-
-type noDetails struct{}
-
-// Messages implements DetailObserver, as the other methods do.
-func (noDetails) Messages(string) (received, sent func()) { return func() {}, func() {} }
-func (noDetails) Called(bool, string)                     {}
-func (noDetails) LeaseExpired()                           {}
-
-// Timing says where the time of a write went.
-type Timing struct {
-	Queue  time.Duration // until it was in the leader's log, or on the way there
-	Commit time.Duration // until it was committed: the sync here and that of a majority
-	Apply  time.Duration // until it was applied and could be read
 }
 
 // ownServices begins the names of the methods whose time is the server's. Locks and elections wait as long as others have them.
@@ -89,7 +72,7 @@ func (o *observer) observeMethods(services map[string]grpc.ServiceInfo) {
 			}
 			name := "/" + service + "/" + m.Name
 			began, ended := o.options.Observer.Method(name, kind)
-			received, sent := o.details.Messages(name)
+			received, sent := o.options.Observer.Messages(name)
 			o.methods[name] = method{began, ended, received, sent}
 		}
 	}
@@ -98,7 +81,7 @@ func (o *observer) observeMethods(services map[string]grpc.ServiceInfo) {
 // timedContext is the context of a call, with the Timing of its last write.
 type timedContext struct {
 	context.Context
-	timing   Timing
+	timing   raft.Timing
 	client   *traffic.Client // nil if clients are not counted
 	password time.Duration   // that the check of one took
 }
@@ -120,7 +103,7 @@ func (t *timedContext) Value(key any) any {
 func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	m, began := o.methods[info.FullMethod], time.Now()
 	m.began()
-	o.details.Called(false, clientVersion(ctx))
+	o.options.Observer.Called(false, clientVersion(ctx))
 	probe := isProbe(ctx, request)
 	if key := keyOf(request); key != nil && !probe {
 		o.options.Observer.KeyV3(string(key))
@@ -148,7 +131,7 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 func (o *observer) observeStream(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	m, began := o.methods[info.FullMethod], time.Now()
 	m.began()
-	o.details.Called(true, clientVersion(stream.Context()))
+	o.options.Observer.Called(true, clientVersion(stream.Context()))
 	client := o.callers.count(stream.Context(), false)
 	err := next(server, countedStream{streamWith{stream, traffic.WithClient(stream.Context(), client)}, m, client})
 	o.callers.recordRefusal(client, info.FullMethod, nil, err)
@@ -260,7 +243,7 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 	if ctx.password > 0 {
 		fields = append(fields, zap.Duration("password", ctx.password))
 	}
-	if t := ctx.timing; t != (Timing{}) {
+	if t := ctx.timing; t != (raft.Timing{}) {
 		fields = append(fields, zap.Duration("queue", t.Queue), zap.Duration("fsync+network", t.Commit), zap.Duration("apply", t.Apply))
 	} else if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
 		fields = append(fields, slowlog.Unanswered())

@@ -13,6 +13,7 @@ import (
 
 	v2auth "pando/auth"
 	"pando/internal/guard/access"
+	"pando/internal/v3db"
 	"pando/share"
 	"pando/store"
 	"pando/test/harness/moments"
@@ -31,7 +32,7 @@ func watchBesideTheEndOfAShare(t *testing.T, m *moments.Moment) {
 	v2 := unreplicated{store.New(store.Options{})}
 	sharing := share.New(v2.Store)
 	o := Options{Logger: zap.NewNop(), ProgressInterval: time.Hour}
-	d := New(filepath.Join(t.TempDir(), "db"), sharing, o)
+	d := v3db.New(filepath.Join(t.TempDir(), "db"), sharing, v3db.Options{Logger: o.Logger})
 	defer d.Close()
 	o.Guard = access.New(access.Options{Member: v2, V2: v2auth.NewService(v2, o.Logger), V3: d.Users()})
 	must.Succeed(t, d.Begin(0, 4, false))

@@ -62,11 +62,6 @@ func (o OwnUsers) GrantRole(ctx context.Context, user, role string) error {
 	return o.change(ctx, &pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: user, Role: role}}, nil)
 }
 
-// SetPrefixes lets a role read and write the keys with these prefixes, and no others.
-func (o OwnUsers) SetPrefixes(ctx context.Context, role string, prefixes []string) error {
-	return o.SetRights(ctx, role, prefixes, nil)
-}
-
 // SetRights gives a role the keys with these prefixes, and no others.
 func (o OwnUsers) SetRights(ctx context.Context, role string, writable, readOnly []string) error {
 	has, err := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role})

@@ -54,15 +54,15 @@ func (p *primary) remainingHere(ctx context.Context, id int64) (int64, error) {
 
 // endLeases ends leases whenever this member leads, until Close.
 func (p *primary) endLeases() {
-	if !wait.For(p.life, p.db.Opened()) || !wait.For(p.life, p.member.ReadyV3()) {
+	if !wait.For(p.life, p.db.Opened()) || !wait.For(p.life, p.member.Opened()) {
 		return
 	}
 	for p.life.Err() == nil {
-		switch leader, changed := p.member.LeaderV3(); {
-		case leader != p.member.StatusV3().MemberID:
+		switch leader, changed := p.member.WatchLeader(); {
+		case leader != p.member.Status().MemberID:
 			wait.For(p.life, changed)
-		case p.member.BarrierV3(p.life) == nil: // all leases are here that were granted before
-			p.countTime(p.member.StatusV3().Term, changed)
+		case p.member.ReadBarrier(p.life) == nil: // all leases are here that were granted before
+			p.countTime(p.member.Status().Term, changed)
 		default:
 			wait.Sleep(p.life, primaryPause)
 		}
@@ -86,7 +86,7 @@ func (p *primary) countTime(term uint64, changed <-chan struct{}) {
 		p.term.Store(0)
 		lessor.Demote() // ends renewals that wait for the end of a lease
 	}()
-	for p.member.StatusV3().Term == term {
+	for p.member.Status().Term == term {
 		select {
 		case due := <-lessor.ExpiredLeasesC():
 			p.endDue(leading, term, due)
@@ -109,7 +109,7 @@ const (
 // A leader that was frozen does not know that another one has taken its place, where they may have been
 // renewed: a quorum has to confirm it first, and what it says counts only in its own term.
 func (p *primary) endDue(leading context.Context, term uint64, due []*lease.Lease) {
-	if p.member.BarrierV3(leading) != nil {
+	if p.member.ReadBarrier(leading) != nil {
 		return
 	}
 	for batch := range slices.Chunk(due, endsAtOnce) {
@@ -141,7 +141,7 @@ func (p *primary) endLease(leading context.Context, term uint64, l *lease.Lease)
 	id, keys := l.ID, l.Keys() // the revocation detaches the keys
 	err := p.proposer.writeInTerm(leading, term, &pb.InternalRaftRequest{LeaseRevoke: &pb.LeaseRevokeRequest{ID: int64(id)}})
 	if err == nil {
-		p.details.LeaseExpired()
+		p.options.Observer.LeaseExpired()
 		p.lapses.expired(p.log, l, keys)
 	}
 	if gone = err == nil || errors.Is(err, lease.ErrLeaseNotFound); !gone && leading.Err() == nil {
@@ -166,10 +166,10 @@ func (p *primary) renewHere(ctx context.Context, ids []int64) (renewed, error) {
 		return renewed{}, err
 	}
 	var ending map[int64]bool
-	if !current && p.options.Unapplied != nil {
+	if !current {
 		// A faster member may have acknowledged a revocation already. This comes before the look
 		// below, so that an end is seen in one of them.
-		ending = v3db.RevokedBy(p.options.Unapplied())
+		ending = v3db.RevokedBy(p.member.Unapplied())
 	}
 	for i, id := range ids {
 		switch missing := p.db.Lessor().Find(id) == nil; {
@@ -188,11 +188,11 @@ func (p *primary) renewHere(ctx context.Context, ids []int64) (renewed, error) {
 // set the renewal's TTL.
 func (p *primary) renewAlone(r *renewal) bool {
 	term := p.term.Load()
-	if term == 0 || p.options.Alone == nil || !p.options.Alone() {
+	if term == 0 || !p.member.Current() {
 		return false
 	}
 	r.ttl = p.extend(r.id)
-	return r.ttl != leaseUndecided && p.options.Alone() && p.member.StatusV3().Term == term
+	return r.ttl != leaseUndecided && p.member.Current() && p.member.Status().Term == term
 }
 
 // extend gives a lease its full time again. It leaves out one that is due, because the lessor would
@@ -212,12 +212,12 @@ func (p *primary) extend(id int64) (ttl int64) {
 func (p *primary) confirmLead(ctx context.Context, term uint64) (current bool, err error) {
 	brief, cancel := context.WithTimeout(ctx, applyPatience)
 	defer cancel()
-	if current = p.member.BarrierV3(brief) == nil; !current {
-		if err := p.options.ConfirmLeader(ctx); err != nil {
+	if current = p.member.ReadBarrier(brief) == nil; !current {
+		if err := p.member.ConfirmLeader(ctx); err != nil {
 			return false, err
 		}
 	}
-	if at := p.member.StatusV3(); at.Leader != at.MemberID || at.Term != term {
+	if at := p.member.Status(); at.Leader != at.MemberID || at.Term != term {
 		return false, lease.ErrNotPrimary
 	}
 	return current, nil

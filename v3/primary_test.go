@@ -13,11 +13,13 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 	"go.etcd.io/etcd/server/v3/lease"
+	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/v3db"
 	"pando/internal/wait"
+	"pando/raft"
 	"pando/test/harness/seeds"
 )
 
@@ -27,31 +29,32 @@ const modelTTL = 3 * time.Second
 type leaseModel struct {
 	Member
 	t  *testing.T
-	db *Database
+	db *v3db.Database
 
 	mu      sync.Mutex
-	status  Status
+	status  raft.Status
 	changed chan struct{} // closed by the next election
 	cutOff  bool          // the member reaches no quorum, and may not know that it has been replaced
 	ends    map[int64]time.Time
 }
 
-func (m *leaseModel) NextID() uint64           { return 1 }
-func (m *leaseModel) ReadyV3() <-chan struct{} { return always }
+func (m *leaseModel) Current() bool           { return false }
+func (m *leaseModel) NextID() uint64          { return 1 }
+func (m *leaseModel) Opened() <-chan struct{} { return always }
 
-func (m *leaseModel) StatusV3() Status {
+func (m *leaseModel) Status() raft.Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.status
 }
 
-func (m *leaseModel) LeaderV3() (uint64, <-chan struct{}) {
+func (m *leaseModel) WatchLeader() (uint64, <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.status.Leader, m.changed
 }
 
-func (m *leaseModel) BarrierV3(ctx context.Context) error {
+func (m *leaseModel) ReadBarrier(ctx context.Context) error {
 	m.mu.Lock()
 	cutOff := m.cutOff
 	m.mu.Unlock()
@@ -62,8 +65,12 @@ func (m *leaseModel) BarrierV3(ctx context.Context) error {
 	return context.DeadlineExceeded
 }
 
-// ProposeV3InTerm applies the end of a lease, and checks that the lease's time is over.
-func (m *leaseModel) ProposeV3InTerm(_ context.Context, term, _ uint64, data []byte) (any, error) {
+func (m *leaseModel) ConfirmLeader(ctx context.Context) error { return m.ReadBarrier(ctx) }
+
+func (m *leaseModel) Unapplied() []*raftpb.Entry { return nil }
+
+// ProposeAsLeader applies the end of a lease, and checks that the lease's time is over.
+func (m *leaseModel) ProposeAsLeader(_ context.Context, term, _ uint64, data []byte) (any, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var r pb.InternalRaftRequest
@@ -112,10 +119,10 @@ func TestLeasesLastUnderRandomElections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &leaseModel{
 			t: t, db: opened(t, filepath.Join(t.TempDir(), "db"), 4),
-			status: Status{MemberID: 1}, changed: make(chan struct{}), ends: map[int64]time.Time{},
+			status: raft.Status{MemberID: 1}, changed: make(chan struct{}), ends: map[int64]time.Time{},
 		}
 		life, stop := context.WithCancel(context.WithValue(t.Context(), ownKey{}, true))
-		c := &core{member: m, db: m.db, details: noDetails{}, log: zap.NewNop(), life: life}
+		c := &core{member: m, db: m.db, options: Options{Observer: uncounted{}}, log: zap.NewNop(), life: life}
 		c.options.RequestBytes = 1 << 20
 		p := &primary{lapses: newLapses(), core: c, proposer: &proposer{c, &callers{core: c}, v3db.NewPreflight(m.db, m)}}
 		c.wg.Go(p.endLeases)
@@ -137,3 +144,8 @@ func TestLeasesLastUnderRandomElections(t *testing.T) {
 		}
 	})
 }
+
+// uncounted is an Observer that ignores the end of a lease.
+type uncounted struct{ Observer }
+
+func (uncounted) LeaseExpired() {}

@@ -59,7 +59,7 @@ func (p *proposer) write(ctx context.Context, r *pb.InternalRaftRequest) (*apply
 	if err != nil {
 		return nil, err
 	}
-	done, took, err := p.member.ProposeV3(ctx, r.Header.ID, data)
+	done, took, err := p.member.Propose(ctx, r.Header.ID, data)
 	proposal.End()
 	if t, ok := ctx.Value(timedKey{}).(*timedContext); ok {
 		t.timing = took
@@ -123,6 +123,6 @@ func (p *proposer) writeInTerm(ctx context.Context, term uint64, r *pb.InternalR
 	if err != nil {
 		return err
 	}
-	_, err = resultOf(p.member.ProposeV3InTerm(ctx, term, r.Header.ID, data))
+	_, err = resultOf(p.member.ProposeAsLeader(ctx, term, r.Header.ID, data))
 	return err
 }

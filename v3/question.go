@@ -34,7 +34,7 @@ func (rn *renewer) remaining(ctx context.Context, id int64) (seconds int64, err 
 	ctx, cancel := context.WithTimeout(ctx, rn.leaderPatience())
 	defer cancel()
 	for {
-		at := rn.member.StatusV3()
+		at := rn.member.Status()
 		if at.Leader == at.MemberID {
 			seconds, err = rn.primary.remainingHere(ctx, id)
 		} else {

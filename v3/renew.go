@@ -147,7 +147,7 @@ func (rn *renewer) deadlineOf(r *renewal) time.Time {
 }
 
 func (rn *renewer) renewAtLeader(ctx context.Context, ids []int64) (renewed, error) {
-	at := rn.member.StatusV3()
+	at := rn.member.Status()
 	if at.Leader == at.MemberID {
 		return rn.primary.renewHere(ctx, ids)
 	}

@@ -18,18 +18,32 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"pando/raft"
 	"pando/store"
 )
 
 // stalled is a member whose state machine never finishes an entry.
 type stalled struct {
 	Member
-	status Status
+	status raft.Status
+
+	confirm   func() error // is ConfirmLeader
+	unapplied []*raftpb.Entry
+	alone     int // for so many calls of Current
 }
 
-func (m *stalled) StatusV3() Status { return m.status }
+func (m *stalled) ConfirmLeader(context.Context) error { return m.confirm() }
 
-func (*stalled) BarrierV3(ctx context.Context) error {
+func (m *stalled) Unapplied() []*raftpb.Entry { return m.unapplied }
+
+func (m *stalled) Current() bool {
+	m.alone--
+	return m.alone >= 0
+}
+
+func (m *stalled) Status() raft.Status { return m.status }
+
+func (*stalled) ReadBarrier(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
@@ -48,21 +62,21 @@ func TestRenewalsDuringASlowEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.KV().Write(traceutil.TODO()).End() // it holds the file's lock
-	leading := Status{MemberID: 1, Leader: 1, Term: 7}
+	leading := raft.Status{MemberID: 1, Leader: 1, Term: 7}
 	for name, c := range map[string]struct {
-		then   Status
+		then   raft.Status
 		quorum error
 		want   []int64
 	}{
 		"confirmed":     {leading, nil, []int64{600, leaseUndecided}},
 		"no quorum":     {leading, context.DeadlineExceeded, nil},
-		"deposed":       {Status{MemberID: 1, Leader: 2, Term: 8}, nil, nil},
-		"elected again": {Status{MemberID: 1, Leader: 1, Term: 9}, nil, nil},
+		"deposed":       {raft.Status{MemberID: 1, Leader: 2, Term: 8}, nil, nil},
+		"elected again": {raft.Status{MemberID: 1, Leader: 1, Term: 9}, nil, nil},
 	} {
 		m := &stalled{status: leading}
 		s := &primary{lapses: newLapses(), core: &core{member: m, db: d}}
 		s.term.Store(leading.Term)
-		s.options.ConfirmLeader = func(context.Context) error {
+		m.confirm = func() error {
 			m.status = c.then
 			return c.quorum
 		}
@@ -92,12 +106,8 @@ func TestRenewalAlone(t *testing.T) {
 		"joined meanwhile": {1, 7, 1, false},
 		"elected again":    {1, 9, 2, false},
 	} {
-		p := &primary{lapses: newLapses(), core: &core{member: &stalled{status: Status{Term: c.term}}, db: d}}
+		p := &primary{lapses: newLapses(), core: &core{member: &stalled{status: raft.Status{Term: c.term}, alone: c.alone}, db: d}}
 		p.term.Store(7)
-		p.options.Alone = func() bool {
-			c.alone--
-			return c.alone >= 0
-		}
 		r := &renewal{id: c.id}
 		if got := p.renewAlone(r); got != c.want || got && r.ttl != 600 {
 			t.Errorf("%s: %t, TTL %d", name, got, r.ttl)
@@ -122,10 +132,12 @@ func TestRenewalBehindARevocation(t *testing.T) {
 		t.Fatal(err)
 	}
 	v2 := store.Command{Method: store.MethodPut, Path: "/1/k", Expiration: 1}
-	s := &primary{lapses: newLapses(), core: &core{member: &stalled{status: Status{MemberID: 1, Leader: 1, Term: 7}}, db: d}}
+	m := &stalled{
+		status: raft.Status{MemberID: 1, Leader: 1, Term: 7}, confirm: func() error { return nil },
+		unapplied: []*raftpb.Entry{{}, {Data: v2.Marshal()}, {Data: revoke}},
+	}
+	s := &primary{lapses: newLapses(), core: &core{member: m, db: d}}
 	s.term.Store(7)
-	s.options.ConfirmLeader = func(context.Context) error { return nil }
-	s.options.Unapplied = func() []*raftpb.Entry { return []*raftpb.Entry{{}, {Data: v2.Marshal()}, {Data: revoke}} }
 	got, err := s.renewHere(t.Context(), []int64{1, 2})
 	if err != nil || !slices.Equal(got.TTLs, []int64{600, leaseUndecided}) {
 		t.Errorf("%v, %v", got, err)
@@ -146,7 +158,7 @@ type besideOldLeader struct {
 	fails time.Time
 }
 
-func (*besideOldLeader) StatusV3() Status { return Status{MemberID: 1, Leader: 2} }
+func (*besideOldLeader) Status() raft.Status { return raft.Status{MemberID: 1, Leader: 2} }
 
 func (m *besideOldLeader) AskV3(_ context.Context, _ uint64, question []byte) (int, []byte, error) {
 	time.Sleep(200 * time.Millisecond)

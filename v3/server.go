@@ -47,14 +47,10 @@ type Server struct {
 }
 
 // NewServer begins to serve a Database.
-func NewServer(m Member, d *Database, o Options) *Server {
-	o.complete(m, d)
+func NewServer(m Member, d *v3db.Database, o Options) *Server {
 	life, cancel := context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
-	c := &core{member: m, db: d, reader: v3db.NewReader(d), options: o, details: noDetails{}, log: o.Logger, life: life}
-	if details, ok := o.Observer.(DetailObserver); ok {
-		c.details = details
-	}
-	who, leaders := &callers{core: c, secret: rand.Text()}, leaderless.New(m.LeaderV3, o.Leaderless)
+	c := &core{member: m, db: d, reader: v3db.NewReader(d), options: o, log: o.Logger, life: life}
+	who, leaders := &callers{core: c, secret: rand.Text()}, leaderless.New(m.WatchLeader, o.Leaderless)
 	writes := &proposer{c, who, v3db.NewPreflight(d, m)}
 	s := &Server{
 		service:  service{c, who, &authorizer{c, who, leaders}, writes},

@@ -39,7 +39,7 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	if !m.catchUp(ctx) && ctx.Err() == nil {
 		m.warnSeldom("sending a snapshot that no quorum has confirmed: it may lack the latest writes")
 	}
-	if hasKeys(m.options.Store.View().Root().Child(store.KeysPrefix[1:])) {
+	if hasKeys(m.db.Options().Store.View().Root().Child(store.KeysPrefix[1:])) {
 		if !m.db.HasKeys() {
 			return errOnlyV2Keys
 		}
@@ -73,12 +73,12 @@ func hasKeys(dir *store.Node) bool {
 
 // catchUp reports whether all acknowledged writes have been applied here, after a short wait.
 func (m *maintenanceServer) catchUp(ctx context.Context) bool {
-	if leader, _ := m.member.LeaderV3(); leader == 0 {
+	if leader, _ := m.member.WatchLeader(); leader == 0 {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, quorumPatience)
 	defer cancel()
-	return m.member.BarrierV3(ctx) == nil
+	return m.member.ReadBarrier(ctx) == nil
 }
 
 // blobs sends what is written to it, and disconnects a client that does not keep the pace.

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/history/tracing"
+	"pando/raft"
 	"pando/slowlog"
 )
 
@@ -27,7 +28,7 @@ func (o *observer) traceUnary(ctx context.Context, request any, info *grpc.Unary
 	}
 	answer, err := next(context.WithValue(ctx, spanKey{}, span), request)
 	took := time.Since(began)
-	if t, ok := ctx.Value(timedKey{}).(*timedContext); ok && t.timing != (Timing{}) {
+	if t, ok := ctx.Value(timedKey{}).(*timedContext); ok && t.timing != (raft.Timing{}) {
 		span.WriteStages(t.timing.Queue, t.timing.Commit, t.timing.Apply, took)
 	}
 	if key := keyOf(request); key != nil {

@@ -14,7 +14,11 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/guard/access"
+	"pando/internal/guard/budget"
 	"pando/internal/guard/rpcmeter"
+	"pando/internal/v3db"
+	"pando/raft"
 	"pando/share"
 	"pando/store"
 	"pando/test/harness/moments"
@@ -40,8 +44,9 @@ const writtenAt = 2
 
 func watchBesideAWrite(t *testing.T, m *moments.Moment, open bool, from int64) {
 	o := Options{Logger: zap.NewNop(), ProgressInterval: time.Hour}
-	d := New(filepath.Join(t.TempDir(), "db"), share.New(store.New(store.Options{})), o)
+	d := v3db.New(filepath.Join(t.TempDir(), "db"), share.New(store.New(store.Options{})), v3db.Options{Logger: o.Logger})
 	defer d.Close()
+	o.Guard = access.New(access.Options{V3: d.Users()})
 	must.Succeed(t, d.Begin(0, 4, false))
 	if open {
 		must.Succeed(t, d.Open(5, 1))
@@ -77,10 +82,10 @@ type interruptedWatch struct {
 }
 
 // run serves the watch until the change has been made and all events have been sent.
-func (w *interruptedWatch) run(t *testing.T, d *Database, o Options) {
+func (w *interruptedWatch) run(t *testing.T, d *v3db.Database, o Options) {
 	ctx, leave := context.WithCancel(t.Context())
-	o.complete(w, d)
-	c := &core{member: w, db: d, options: o, details: noDetails{}, log: o.Logger}
+	o.Budget = budget.New(budget.Options{Data: d.Size, Logger: o.Logger})
+	c := &core{member: w, db: d, options: o, log: o.Logger}
 	who := &callers{core: c}
 	w.server = &watchServer{service: service{core: c, callers: who, authorizer: &authorizer{c, who, nil}}}
 	rpc := rpcmeter.New(rpcmeter.Options{
@@ -108,9 +113,9 @@ func (w *interruptedWatch) AwaitV3(context.Context) error {
 	return nil
 }
 
-func (w *interruptedWatch) StatusV3() Status {
+func (w *interruptedWatch) Status() raft.Status {
 	w.Call()
-	return Status{}
+	return raft.Status{}
 }
 
 func (w *interruptedWatch) Recv() (*pb.WatchRequest, error) {

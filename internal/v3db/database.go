@@ -56,7 +56,7 @@ type Options struct {
 }
 
 // Database is the state machine. Whoever applies the log calls Begin, Open, Apply and Cover, one at
-// a time. The embedded parts do not know it, and some of their methods are those of v3.Database.
+// a time. The embedded parts do not know it.
 type Database struct {
 	liveFile
 	diskRoom

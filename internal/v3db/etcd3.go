@@ -37,7 +37,7 @@ func (p Preflight) AlikeInEtcd3(ctx context.Context, r *pb.InternalRaftRequest) 
 	case r.Txn != nil && recreates(r.Txn):
 		return NotBesideEtcd("a transaction that deletes all keys from one on and puts one of them ends etcd 3.5 at a later compaction")
 	case slices.ContainsFunc(outerOps(r.Txn), readsAtRevision), hidesPuts(r.Txn):
-		if err := p.member.BarrierV3(ctx); err != nil {
+		if err := p.member.ReadBarrier(ctx); err != nil {
 			return err
 		}
 		if hidesPuts(r.Txn) && p.db.Alarms().HasKind(pb.AlarmType_NOSPACE) {

@@ -12,8 +12,8 @@ import (
 
 // Member is the member that a database belongs to.
 type Member interface {
-	// BarrierV3 returns when all that was acknowledged before the call has been applied here.
-	BarrierV3(context.Context) error
+	// ReadBarrier returns when all that was acknowledged before the call has been applied here.
+	ReadBarrier(context.Context) error
 }
 
 // Preflight judges requests before they are proposed. Any goroutine may use it.
@@ -75,7 +75,7 @@ func (p Preflight) costWithinMemory(ctx context.Context, r *pb.InternalRaftReque
 	d := p.db
 	deletes := len(r.DeleteRange.GetRangeEnd()) > 0 || anyOp(r.Txn, deletesRange)
 	if deletes && d.Paused() == nil { // a member that lags would miss keys of the range
-		if err := p.member.BarrierV3(ctx); err != nil {
+		if err := p.member.ReadBarrier(ctx); err != nil {
 			return cost{}, err
 		}
 	}
@@ -102,7 +102,7 @@ func (p Preflight) checkShared(ctx context.Context, r *pb.InternalRaftRequest) e
 	if !d.sharing.Lax() || !d.sharing.Any() || !anyOp(r.Txn, deletesEmptyRange) {
 		return nil
 	}
-	if err := p.member.BarrierV3(ctx); err != nil {
+	if err := p.member.ReadBarrier(ctx); err != nil {
 		return err
 	}
 	return d.checkShared(r, d.sharing.Published(), d.kv)

@@ -40,7 +40,7 @@ func (p Preflight) reserveInTree(ctx context.Context, r *pb.InternalRaftRequest)
 	if refusal == nil {
 		return room, nil
 	}
-	if err := p.member.BarrierV3(ctx); err != nil {
+	if err := p.member.ReadBarrier(ctx); err != nil {
 		return room, err
 	}
 	if room, refusal = q.Reserve(p.planTxn(asTxn(r), p.db.permits(r))); refusal != nil {

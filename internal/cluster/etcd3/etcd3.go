@@ -54,7 +54,7 @@ func New(o Options) *Etcd3 {
 // Version implements v3.Etcd3.
 func (e *Etcd3) Version() string { return e.o.Cluster.Etcd3() }
 
-// Migrating implements ability.LiveMover.
+// Migrating implements v3.Etcd3.
 func (e *Etcd3) Migrating() bool { return e.o.Cluster.Migrating() }
 
 // bootstrapping reports whether this member is part of a new cluster that has had no leader yet.

@@ -5,34 +5,9 @@
 package ability
 
 import (
-	"context"
 	"io"
 	"net/http"
-	"time"
 )
-
-// FailoverServer is an httpapi.Server or a v3.Member that knows when another member would serve its clients better.
-type FailoverServer interface {
-	// SendsElsewhere reports whether a client that this member refuses should try another member.
-	SendsElsewhere() bool
-	// CatchingUp reports whether the member follows a leader, but does not serve keys yet.
-	CatchingUp() bool
-	// CutOff reports whether writes wait at the member, because it has no leader that hears a quorum.
-	CutOff() bool
-	// LastLeader returns the leader or, if there is none, the last leader that this process has known.
-	LastLeader() uint64
-	// AwaitMemberList waits until the member list can lead clients to the cluster. A patience other than 0
-	// shortens the wait for the client URLs of a new cluster, for a client that would give up sooner.
-	AwaitMemberList(ctx context.Context, patience time.Duration) error
-}
-
-// SpaceAsker is a v3.Member that can ask the other members whether their databases need a compaction.
-type SpaceAsker interface {
-	PeerNeedsCompaction(ctx context.Context) bool
-}
-
-// LiveMover is a v3.Etcd3 that tells a live move from a stopped move whose last member has not started.
-type LiveMover interface{ Migrating() bool }
 
 // Carrier is a raft.Transport that knows whether entries are still on their way to a member. Carries must
 // not block. It must become false when no more entries are sent, whether or not they have arrived.

@@ -34,9 +34,6 @@ type memoryKey struct {
 	kind accepted
 }
 
-// ChecksPasswords reports whether CheckPasswordV3 may be called.
-func (g *Guard) ChecksPasswords() bool { return g.o.V2 != nil }
-
 // CheckPasswordV3 checks the password of a user of the v3 API. The errors are those of package auth.
 func (g *Guard) CheckPasswordV3(ctx context.Context, c auth.Credentials) error {
 	return g.checkPassword(ctx, g.o.Member.View(), c, v3Password)
