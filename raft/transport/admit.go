@@ -9,21 +9,6 @@ import (
 	"pando/internal/peers/admission"
 )
 
-// Gatekeeper is a Handler that knows more about whom to admit than the list of members. Without one,
-// the member has no mark and greets nobody.
-type Gatekeeper interface {
-	// FoundingMark returns the mark of the cluster's founding, or "". Two clusters that were founded
-	// with the same flags have the same IDs, so each request carries its sender's mark.
-	FoundingMark() string
-	// MetMarked says that a member has shown a mark, while this one has none.
-	MetMarked(id uint64)
-	// Leaderless reports whether the member knows no leader.
-	Leaderless() bool
-	// MetUnknown says that a sender may have joined while this member was away. urls are where it
-	// claims to be. It is refused until Handler.Member accepts it.
-	MetUnknown(id uint64, urls []string)
-}
-
 // maxAnnounced is how many URLs of an unknown sender are passed on.
 const maxAnnounced = 4
 
@@ -43,12 +28,12 @@ func (t *Transport) identify(r *http.Request) {
 	if urls := t.announced.Load(); urls != nil {
 		r.Header.Set(urlsHeader, *urls)
 	}
-	if t.gatekeeper != nil && t.gatekeeper.FoundingMark() != "" {
-		r.Header.Set(markHeader, t.gatekeeper.FoundingMark())
+	if mark := t.cfg.Handler.FoundingMark(); mark != "" {
+		r.Header.Set(markHeader, mark)
 	}
 }
 
-// judge applies the rule of admission to a request, and tells the Gatekeeper whom it has met.
+// judge applies the rule of admission to a request, and tells the Handler whom it has met.
 func (t *Transport) judge(r *http.Request, from uint64) admission.Verdict {
 	self := admission.Receiver{Cluster: t.cfg.ClusterID, ID: t.cfg.MemberID}
 	cluster, _ := parseID(r.Header.Get("X-Etcd-Cluster-ID")) // 0 is no cluster's
@@ -56,16 +41,13 @@ func (t *Transport) judge(r *http.Request, from uint64) admission.Verdict {
 		Cluster: cluster, ID: from, Mark: r.Header.Get(markHeader),
 		Removed: t.cfg.Handler.Removed(from), Known: t.cfg.Handler.Member(from),
 	}
-	if t.gatekeeper == nil {
-		return admission.Judge(self, sender)
-	}
-	self.Mark, self.Leaderless = t.gatekeeper.FoundingMark(), t.gatekeeper.Leaderless()
+	self.Mark, self.Leaderless = t.cfg.Handler.FoundingMark(), t.cfg.Handler.Leaderless()
 	verdict := admission.Judge(self, sender)
 	if verdict != admission.OtherCluster && self.Mark == "" && sender.Mark != "" {
-		t.gatekeeper.MetMarked(from)
+		t.cfg.Handler.MetMarked(from)
 	}
 	if verdict == admission.Greet {
-		t.gatekeeper.MetUnknown(from, announcedIn(r))
+		t.cfg.Handler.MetUnknown(from, announcedIn(r))
 	}
 	if verdict != admission.Accept && verdict != admission.Removed && t.cfg.Refused != nil {
 		t.cfg.Refused(from, announcedIn(r), verdict == admission.OtherFounding)

@@ -28,6 +28,16 @@ type Handler interface {
 	// Member reports whether messages are accepted from that id: it is a member, or, while this member is joining, one of
 	// the peers it was given.
 	Member(id uint64) bool
+	// FoundingMark returns the mark of the cluster's founding, or "". Two clusters that were founded
+	// with the same flags have the same IDs, so each request carries its sender's mark.
+	FoundingMark() string
+	// MetMarked says that a member has shown a mark, while this one has none.
+	MetMarked(id uint64)
+	// Leaderless reports whether the member knows no leader.
+	Leaderless() bool
+	// MetUnknown says that a sender may have joined while this member was away. urls are where it
+	// claims to be. It is refused until Member accepts it.
+	MetUnknown(id uint64, urls []string)
 }
 
 // Config is what New needs. Functions are required unless they say otherwise.
@@ -64,11 +74,9 @@ type Config struct {
 	// one was refused. It must not block.
 	Broken func(id uint64)
 	// Left says that a peer has said goodbye, or has ended without the goodbye that it had promised.
-	// It may be nil, and must not block.
-	Left func(id uint64, crashed bool)
-	// Failed takes the place of Left if an error has stopped the peer. failure is short and printable.
-	// Failed may be nil, and must not block.
-	Failed func(id uint64, failure string)
+	// failure is the short, printable error that has stopped the peer, if its goodbye names one.
+	// Left may be nil, and must not block.
+	Left func(id uint64, crashed bool, failure string)
 	// Failure is called during Stop. It returns the error that peers are told, or "" for a clean stop.
 	// It may be nil, and must not block.
 	Failure func() string
@@ -78,7 +86,7 @@ type Config struct {
 	Connected func(id uint64)
 	// Expelled says that a peer told us that this member was removed from the cluster. It comes once at most.
 	Expelled func(err error)
-	// Refused says that a Gatekeeper's member has refused a sender that was never its peer. urls are where
+	// Refused says that this member has refused a sender that was never its peer. urls are where
 	// the sender claims to be. otherFounding says that it has shown this cluster's ID with another mark.
 	// Refused may be nil, and must not block.
 	Refused func(id uint64, urls []string, otherFounding bool)
@@ -99,7 +107,7 @@ func (c *Config) check() error {
 		c.Connected = func(uint64) {}
 	}
 	if c.Left == nil {
-		c.Left = func(uint64, bool) {}
+		c.Left = func(uint64, bool, string) {}
 	}
 	if c.Failure == nil {
 		c.Failure = func() string { return "" }

@@ -71,11 +71,7 @@ func (t *Transport) expectGoodbye(id uint64, expected bool) {
 
 func (t *Transport) noteGoodbye(id uint64, failure string) {
 	t.expectGoodbye(id, false)
-	if failure != "" && t.cfg.Failed != nil {
-		t.cfg.Failed(id, failure)
-	} else {
-		t.cfg.Left(id, false)
-	}
+	t.cfg.Left(id, false, failure)
 }
 
 // noteCrash is given the reason why a broken presence connection could not be replaced.
@@ -86,6 +82,6 @@ func (t *Transport) noteCrash(id uint64, err error) {
 	crashed := t.OwesGoodbye(id) && !errors.Is(err, errTurnedAway)
 	t.expectGoodbye(id, false)
 	if crashed {
-		t.cfg.Left(id, true)
+		t.cfg.Left(id, true, "")
 	}
 }

@@ -60,7 +60,7 @@ func TestPeerLearnsOfAFailure(t *testing.T) {
 	a, b := nodes[0], nodes[1]
 	failures := make(chan string, 1)
 	a.cfg.Failure = func() string { return "the disk has failed" }
-	b.cfg.Failed = func(_ uint64, failure string) { failures <- failure }
+	b.cfg.Left = func(_ uint64, _ bool, failure string) { failures <- failure }
 	b.SetKind(a.id, Pando)
 	b.awaitPresence(a.id, 1)
 	a.Stop()

@@ -78,6 +78,11 @@ func (h *handler) ReportUnreachable(id uint64) {
 
 func (h *handler) ReportSnapshot(_ uint64, ok bool) { h.snapshots <- ok }
 
+func (*handler) FoundingMark() string        { return "" }
+func (*handler) MetMarked(uint64)            {}
+func (*handler) Leaderless() bool            { return false }
+func (*handler) MetUnknown(uint64, []string) {}
+
 func (h *handler) Removed(id uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

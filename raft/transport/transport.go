@@ -30,8 +30,7 @@ type Transport struct {
 	client *http.Transport // for presence, clocks and snapshots
 	kept   *http.Transport // for AskOften
 
-	gatekeeper Gatekeeper             // the Handler, if it is one
-	announced  atomic.Pointer[string] // this member's peer URLs
+	announced atomic.Pointer[string] // this member's peer URLs
 
 	probers   []prober        // of rafthttp
 	pipelines *http.Transport // likewise: the client for messages that have no stream
@@ -79,7 +78,6 @@ func New(cfg Config) (*Transport, error) {
 		lines:      seldom.Limiter{PerMinute: 5},
 		nonMembers: rate.Sometimes{Interval: time.Minute},
 	}
-	t.gatekeeper, _ = cfg.Handler.(Gatekeeper)
 	t.Announce(cfg.PeerURLs)
 	t.held.own = map[uint64]*presence{}
 	t.streams.all = map[*http.ResponseController]servedStream{}

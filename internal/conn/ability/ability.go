@@ -9,10 +9,6 @@ import (
 	"net/http"
 )
 
-// Carrier is a raft.Transport that knows whether entries are still on their way to a member. Carries must
-// not block. It must become false when no more entries are sent, whether or not they have arrived.
-type Carrier interface{ Carries(to uint64) bool }
-
 // DepartureTeller is a response of package front, whose requests have a context that never ends.
 type DepartureTeller interface {
 	// ClientLeft reports whether the client has closed its side of the connection.

@@ -95,23 +95,18 @@ func (as *absences) awaitLook(ctx context.Context) bool {
 }
 
 // left implements transport.Config.Left.
-func (as *absences) left(id uint64, crashed bool) {
+func (as *absences) left(id uint64, crashed bool, failure string) {
 	as.mu.Lock()
 	defer as.mu.Unlock()
-	as.of[id] = absence{met: true, stopped: !crashed, reported: time.Now()}
-	if crashed {
+	as.of[id] = absence{met: true, stopped: !crashed && failure == "", reported: time.Now()}
+	switch {
+	case crashed:
 		as.log.Warn(as.name(id) + " is gone without a clean stop, and may have crashed: look at its log")
-	} else {
+	case failure != "":
+		as.log.Warn(as.name(id)+" has stopped itself because of an error", zap.String("error", failure))
+	default:
 		as.log.Info(as.name(id)+" has stopped", logmark.Routine)
 	}
-}
-
-// failed implements transport.Config.Failed.
-func (as *absences) failed(id uint64, failure string) {
-	as.mu.Lock()
-	defer as.mu.Unlock()
-	as.of[id] = absence{met: true, reported: time.Now()}
-	as.log.Warn(as.name(id)+" has stopped itself because of an error", zap.String("error", failure))
 }
 
 // look notes since when a member has been connected, which is zero if it is not.

@@ -35,7 +35,7 @@ func TestAbsences(t *testing.T) {
 		as := absences{log: zap.New(core), name: func(uint64) string { return "b" }, of: map[uint64]absence{}}
 		as.failure = func(uint64) ([]string, string) { return []string{"http://b:2380"}, "i/o timeout" }
 		if c.stops || c.crashes {
-			as.left(2, c.crashes)
+			as.left(2, c.crashes, "")
 		}
 		if !c.neverMet { // the streams may outlast the goodbye
 			as.look(2, time.Now().Add(-time.Hour), c.owesGoodbye)

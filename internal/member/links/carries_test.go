@@ -24,6 +24,8 @@ import (
 type sender struct{ transport.Handler }
 
 func (sender) ReportUnreachable(uint64) {}
+func (sender) FoundingMark() string     { return "" }
+func (sender) Leaderless() bool         { return false }
 func (sender) Removed(uint64) bool      { return false }
 func (sender) Member(uint64) bool       { return true }
 

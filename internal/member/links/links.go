@@ -118,7 +118,7 @@ func (l *Links) Start(o Options) error {
 	t, err := transport.New(transport.Config{
 		MemberID: l.m.MemberID(), ClusterID: l.m.ClusterID(), PeerURLs: l.m.Config.AdvertisePeer,
 		Handler: l, TLS: o.TLS, Etcd3: o.Etcd3, Logger: o.Log, Name: l.Name,
-		Left: l.absences.left, Failed: l.absences.failed, Failure: o.Failure,
+		Left: l.absences.left, Failure: o.Failure,
 		DialTimeout: peer.DialTimeout(l.m.Config.Election), Election: l.m.Config.Election, Network: o.Network,
 		Silence: l.m.Config.Election / 2, AwaitMembers: l.awaitMembers(),
 		ReceiveSnapshot: l.receiveSnapshot, RoundTrip: l.m.Metrics.RoundTrip, Broken: l.m.ConnectionLost,

@@ -9,7 +9,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/fsys"
-	"pando/internal/conn/ability"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"
@@ -30,8 +29,6 @@ func (l *Links) Send(ms []*raftpb.Message) {
 func (l *Links) awaitsRollCall() bool {
 	return !wait.Closed(l.o.Checked) && slices.Equal(l.m.Voters(), []uint64{l.m.MemberID()})
 }
-
-var _ ability.Carrier = (*Links)(nil)
 
 // Carries tells the engine whether entries are still on their way to a member.
 func (l *Links) Carries(to uint64) bool {

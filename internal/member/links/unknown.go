@@ -5,7 +5,6 @@ import (
 
 	"pando/internal/peers/peer"
 	"pando/raft"
-	"pando/raft/transport"
 	"pando/store"
 )
 
@@ -16,12 +15,10 @@ const (
 	maxUnlisted = 128
 )
 
-var _ transport.Gatekeeper = (*Links)(nil)
-
-// Leaderless implements transport.Gatekeeper.
+// Leaderless implements transport.Handler.
 func (l *Links) Leaderless() bool { return l.m.Leader() == 0 }
 
-// MetUnknown implements transport.Gatekeeper.
+// MetUnknown implements transport.Handler.
 func (l *Links) MetUnknown(id uint64, urls []string) {
 	select {
 	case l.unknown <- peer.Member{ID: id, PeerURLs: urls}:
