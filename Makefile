@@ -210,10 +210,11 @@ update: ## raises the modules that the binary links to their newest versions; ne
 	@go mod tidy
 	@go list -m -u -f '{{with .Update}}held back: {{$$.Path}} {{$$.Version}}, newest {{.Version}}{{end}}' $(HELD_MODULES)
 
-# The standard library is checked too, so this target uses the same Go as a release.
+# Only what is published can refuse a release, so the tools of the tests are left out. The standard library is checked too, so
+# this target uses the same Go as a release.
 .PHONY: vuln
-vuln: ## known vulnerabilities in what is called, by govulncheck; fails if it cannot read vuln.go.dev, or the copy at VULNDB
-	@packaging/with-safe-go.sh go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 $(VULNDB:%=-db %) ./...
+vuln: ## known vulnerabilities in what the binary calls, by govulncheck; fails if it cannot read vuln.go.dev, or the copy at VULNDB
+	@packaging/with-safe-go.sh go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 $(VULNDB:%=-db %) .
 
 .PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster bench-gray bench-timing
 bench: build ## the published figures, beside etcd 3.4, BINARIES (etcd 3.7) and the last RELEASE; takes ONLY, ROUNDS and QUICK: docs/dev/benchmarks.md
