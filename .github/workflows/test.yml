@@ -1,4 +1,4 @@
-# Tests each push and pull request. Every step is a make target, so you can run it on your own machine.
+# Tests each push and pull request. The tests are make targets, so you can run them on your own machine.
 name: test
 
 on:
@@ -31,4 +31,7 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
+      # Ubuntu gives an ordinary user no rights in a user namespace. The suites of the manual and of takeovers need them.
+      - if: matrix.target == 'test'
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make ${{ matrix.target }}

@@ -25,6 +25,7 @@ func TestWorkflowsOnlyCallMake(t *testing.T) {
 					t.Errorf("%s: %s is not pinned to a commit", name, value)
 				}
 			case value == "make ${{ matrix.target }}":
+			case value == "sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0":
 			case !strings.Contains(makefile, "\n"+strings.TrimPrefix(value, "make ")+":"):
 				t.Errorf("%s: %q is not a target of the Makefile", name, value)
 			}
