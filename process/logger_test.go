@@ -27,9 +27,13 @@ func TestLogRotation(t *testing.T) {
 		log.Info(line)
 	}
 	log.Info("last")
-	text, err := os.ReadFile(filepath.Join(dir, "logs", "pando.log"))
-	if err != nil || len(text) > 1<<20 || !strings.Contains(string(text), "INFO last") {
-		t.Errorf("%d bytes, %v", len(text), err)
+	var text []byte
+	server.Until(t, "the last line in the file", func() bool { // the logger does not wait for a slow output
+		text, _ = os.ReadFile(filepath.Join(dir, "logs", "pando.log"))
+		return strings.Contains(string(text), "INFO last")
+	})
+	if len(text) > 1<<20 {
+		t.Errorf("the file has %d bytes", len(text))
 	}
 	if all, err := os.ReadDir(filepath.Join(dir, "logs")); err != nil || len(all) < 2 {
 		t.Errorf("%d files, %v", len(all), err)
