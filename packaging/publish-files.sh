@@ -9,6 +9,8 @@ version=$2
 
 # The changelog's links are relative to the repository's root, and a release's page is elsewhere.
 notes=$("$(dirname "$0")/notes.sh" "$version" | sed -E "s|\]\(([^):#][^):]*)\)|]($REPOSITORY_URL/blob/v$version/\1)|g")
+# GitHub breaks a release's text at every line end, so the lines of a paragraph or a list item are joined.
+notes=$(sed -z -E 's/([^\n])\n *([^-|# \n])/\1 \2/g' <<<"$notes")
 
 cd "$1"
 sha256sum --check --strict --quiet SHA256SUMS

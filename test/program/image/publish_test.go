@@ -39,7 +39,7 @@ func datedCheckout(t *testing.T, ca *certs.Authority) string {
 	const commit = "git add .; git -c user.name=test -c user.email=test@example.com commit -qm change; "
 	tested := sh.Must(t, enter+"git init -q; "+commit+"git rev-parse --short HEAD")
 	changelog := fmt.Sprintf("## %s - 2027-02-03\n\nThis release is commit `%s`.\n"+
-		"See [a page](docs/api.md#watch) and [a site](https://example.com/).\n\n## 1.0.0 - 2026-12-21\n\nOld.\n",
+		"See [a page](docs/api.md#watch) and\n[a site](https://example.com/).\n\n- One\n  item.\n- Two.\n\n## 1.0.0 - 2026-12-21\n\nOld.\n",
 		config.Version, tested)
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "CHANGELOG.md"), []byte(changelog), 0o644))
 	sh.Must(t, enter+commit)
@@ -163,7 +163,8 @@ func TestPublishFiles(t *testing.T) {
 	if !slices.Equal(mock.changes, want) {
 		t.Errorf("gh made the changes %q, want %q", mock.changes, want)
 	}
-	end := "See [a page](https://127.0.0.1/owner/pando/blob/v" + config.Version + "/docs/api.md#watch) and [a site](https://example.com/).\n"
+	end := "See [a page](https://127.0.0.1/owner/pando/blob/v" + config.Version + "/docs/api.md#watch) and [a site](https://example.com/).\n" +
+		"\n- One item.\n- Two.\n"
 	if !strings.HasSuffix(mock.notes, end) {
 		t.Errorf("the release's text is %q", mock.notes)
 	}
