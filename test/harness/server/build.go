@@ -54,6 +54,9 @@ func WriteProgram(t testing.TB, name, content string) {
 
 func built(t testing.TB, build func() (string, error)) string {
 	t.Helper()
+	if err := noteSources(); err != nil {
+		t.Fatal(err)
+	}
 	path, err := build()
 	if err != nil {
 		t.Fatal(err)
