@@ -80,6 +80,19 @@ func (c *capped) fill(l load) {
 	}
 }
 
+// fillV2 writes v2 keys up to their quota.
+func (c *capped) fillV2() {
+	c.t.Helper()
+	form := "value=" + strings.Repeat("v", 30_000)
+	var err error
+	for err == nil {
+		_, err = server.FetchOK(http.DefaultClient, "POST", c.Endpoint+"/v2/keys/v2", form, "Content-Type", "application/x-www-form-urlencoded")
+	}
+	if !strings.Contains(err.Error(), "Quota exceeded") {
+		c.t.Fatalf("the v2 writes ended with %v, want the quota's error", err)
+	}
+}
+
 func (c *capped) count() int64 {
 	c.t.Helper()
 	found, err := c.client.Get(server.Context(c.t), "/d/", clientv3.WithPrefix(), clientv3.WithCountOnly())
@@ -235,12 +248,17 @@ func TestAServerFarFromItsMemoryRefusesNothing(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
 	c := startCapped(t, "--memory-limit", "24")
-	server.Pando(t, "--endpoints", c.Endpoint, "bench", "fill", "--keys", "50000")
+	c.fillV2()
 	for i := range 2000 {
 		<-c.client.Watch(t.Context(), fmt.Sprintf("/other/%d/", i), clientv3.WithPrefix(), clientCreated)
 	}
 	must.Succeed(t, c.put(load{keys: 40_000, nameBytes: 60, valueBytes: 100}))
-	_, err := c.client.Defragment(server.Context(t), c.Endpoint)
+	listed, err := c.client.Get(server.Context(t), "/d/", clientv3.WithPrefix())
+	if err != nil || len(listed.Kvs) != 40_000 {
+		t.Fatalf("the list ended with %v, want all keys", err)
+	}
+	server.Pando(t, "--endpoints", c.Endpoint, "--timeout", patience.String(), "backup", filepath.Join(t.TempDir(), "backup"))
+	_, err = c.client.Defragment(server.Context(t), c.Endpoint)
 	must.Succeed(t, err)
 	_, err = c.client.Do(server.Context(t), deleteAll)
 	must.Succeed(t, err)
