@@ -17,7 +17,7 @@
 //	streams.go     sorted streams of nodes: merged, moved, without directories
 //	atomic.go      several writes in one transaction, on both sides
 //	swap.go        a key and a directory that change places
-//	shared.go      shared keys that expire through the other API
+//	shared.go      shared keys that expire through the other API; sharedcopy.go mirrors them
 //	renewal.go     how a mirror renews the TTLs and leases of its copies
 //	v2.go          the v2 side; v2replica.go has its end of a mirror
 //	v2write.go     its writes, several at a time

@@ -201,7 +201,9 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 		return err
 	}
 	writes := m.withoutEchoes(ctx, m.writesFor(events))
-	written := keyspace.Map(keyspace.Each(writes), func(w keyspace.Write) (*client.Node, bool) { return w.Node, !w.Remove })
+	written := keyspace.Map(keyspace.Each(writes), func(w keyspace.Write) (*client.Node, bool) {
+		return w.Node, !w.Remove
+	})
 	err := m.insist(ctx, func() error {
 		if err := m.to.checkIndex(ctx); err != nil { // the writes would raise the index again
 			return err
