@@ -56,11 +56,13 @@ func serveLockQueue(b *testing.B, programs []string, waiters int) float64 {
 		args := strings.Fields("--no-sync --timeout 1m --endpoints " + counter.URL + " lock -n 3 --ttl 3600 q -- true")
 		queue = append(queue, server.LaunchCommand(b, "a waiter", exec.Command(programs[i%len(programs)], args...)))
 	}
-	server.Until(b, "all waiters have joined", func() bool {
-		return strings.Count(server.Get(b, s.Endpoint+"/v2/keys/_locks/q"), `"value"`) == holders+waiters
-	})
+	length := func() int { return strings.Count(server.Get(b, s.Endpoint+"/v2/keys/_locks/q"), `"value"`) }
+	server.Until(b, "all waiters have joined", func() bool { return length() == holders+waiters })
 	for i := range holders {
-		server.Do(b, s.Endpoint, http.MethodDelete, fmt.Sprintf("/_locks/q/%020d", i))
+		server.Do(b, s.Endpoint, http.MethodDelete, fmt.Sprintf("/v2/keys/_locks/q/%020d", i))
+	}
+	for left := length(); left > 0; left = length() { // the whole queue may outlast the harness's patience
+		server.Until(b, "the queue has moved", func() bool { return length() < left })
 	}
 	for _, waiter := range queue {
 		waiter.Exits(b, 0)
