@@ -30,7 +30,7 @@ func newFixture(b *testing.B, keys int) *fixture {
 	must.Succeed(b, os.WriteFile(filepath.Join(f.work, "password"), []byte("other\n"), 0o600))
 	f.variables = map[string]string{
 		"PATH": f.work + ":" + os.Getenv("PATH"), "EDITOR": "sed -i s/2/3/", "DATA": s.Dir,
-		"PANDO_ENDPOINTS": s.Endpoint,
+		"PANDO_ENDPOINTS": s.Endpoint, "PANDO_TIMEOUT": "1m",
 	}
 	f.addUsers(keys / 200)
 	f.addLeases(keys / 10)
