@@ -65,7 +65,11 @@ func (r restriction) imposeBehindAMember(t *testing.T) {
 		wg.Go(func() { client.isRefused(request) })
 	}
 	wg.Go(func() { lagging.want(201, r.root, "POST /v2/keys/open value=once") })
-	lagging.awaitProposals(len(proposals) * 3 / 4) // a few wait for the leader before they propose
+	// The deletion of a range waits for the leader before it is proposed, and so do a few other requests.
+	prompt := slices.DeleteFunc(proposals, func(request string) bool {
+		return strings.Contains(request, "delete") && strings.Contains(request, "range_end")
+	})
+	lagging.awaitProposals(len(prompt) * 3 / 4)
 	members.Heal()
 	wg.Wait()
 
