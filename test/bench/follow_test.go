@@ -23,7 +23,8 @@ func (c treeClient) launch(line string) *server.Server {
 }
 
 // BenchmarkDistantMirror mirrors 2,000 live keys with a TTL of 10 s to a server that is 30 ms away. After
-// one TTL, it counts the copies each second for two more TTLs, and reports the lowest count.
+// the first copy, or three TTLs at most, it counts the copies each second for two TTLs, and reports the
+// lowest count.
 //
 //	go test -run '^$' -bench 'DistantMirror|FollowRemovedDirectory' -benchtime 1x ./test/bench
 func BenchmarkDistantMirror(b *testing.B) {
@@ -37,8 +38,10 @@ func BenchmarkDistantMirror(b *testing.B) {
 					to.run("", api+" set /first 1")
 					content.Register(b, from.s.Endpoint, v3, keys, ttl)
 					distant := cluster.Distant(b, to.s.Endpoint, 30*time.Millisecond)
-					from.launch(fmt.Sprintf("mirror %s %s/c %s/c", api, from.s.Endpoint, distant))
-					timing.Hold(ttl)
+					mirror := from.launch(fmt.Sprintf("mirror %s %s/c %s/c", api, from.s.Endpoint, distant))
+					for end := time.Now().Add(3 * ttl); time.Now().Before(end) && !strings.Contains(mirror.Log(), " created"); {
+						timing.Hold(time.Second)
+					}
 					fewest := keys
 					for range 2 * ttl / time.Second {
 						timing.Hold(time.Second)
