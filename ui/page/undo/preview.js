@@ -45,13 +45,19 @@ function summaryOf(steps) {
   return parts.length ? parts.join(', ') + '.' : 'Nothing would change.';
 }
 
-/** @param {{api: Api, steps: Step[], kept: number, sharedSince: number, lacksHidden?: boolean}} props */
-export function Preview({ api, steps, kept, sharedSince, lacksHidden }) {
+/** @param {{api: Api, steps: Step[]}} props */
+function Steps({ api, steps }) {
   const effort = Math.min(4e6, maxEffort / steps.length);
-  const [[summary, list]] = useState(() => [summaryOf(steps), html`
+  return html`
     <div class="steps value" tabindex="0" role="group" aria-label="Changes">
       ${steps.map((step) => html`<div>${lineOf(api, step, effort)}</div>`)}
-    </div>`]);
+    </div>`;
+}
+
+/** @param {{api: Api, steps: Step[], kept: number, sharedSince: number, lacksHidden?: boolean}} props */
+export function Preview({ api, steps, kept, sharedSince, lacksHidden }) {
+  // The page renders many times during an undo. Preact skips an unchanged component, but not unchanged elements.
+  const [[summary, list]] = useState(() => [summaryOf(steps), html`<${Steps} api=${api} steps=${steps} />`]);
   return html`
     <p role="status">${summary}
       ${kept > 0 && ` ${keyCount(kept)} with a TTL or a lease ${kept === 1 ? 'is' : 'are'} left alone.`}
