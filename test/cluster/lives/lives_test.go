@@ -134,7 +134,7 @@ var mixedEssentials = []string{
 func situations() []string {
 	const harmless = `((write|compact|expire|replace the lease|lag|add a learner|promote); )*`
 	return []string{
-		`^1\.0\.0`, `^this version`,
+		`^` + regexp.QuoteMeta(string(release)), `^this version`,
 		// The new member gets the log from its first entry on.
 		`^etcd, size \d, snapshots false: ` + harmless + `take over; add a`,
 		// Pando replays etcd's promotion.
