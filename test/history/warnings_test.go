@@ -134,7 +134,7 @@ func TestWarningsOfAllMembers(t *testing.T) {
 	c.MoveLeader(m[0])
 	at(t, m[0]).status("--since 1h", "a client has moved the leadership")
 
-	at(t, m[2]).status("--since 1h", "m1 +planted 0", "m0 +m1 has stopped")
+	at(t, m[2]).status("--since 1h", "m1 +planted 0", "m0,m2 +m1 has stopped")
 
 	c.Isolate(m[1])
 	out := at(t, m[0]).status("", `shortened from \d+ lines`)
