@@ -32,7 +32,7 @@ var Releases = []struct{ Version, Commit string }{
 	{"1.9.0", "8fb55a04f55b71f0d4c6e9b4fbdaaf000ab2b347"},
 	{"1.10.0", "c5aa314e609ec22790bd0f58fcc6662dc89e49c0"},
 	{"1.11.0", "9382dbf6cedcf16065bc45cd2c2828386f688e2e"},
-	{"1.12.0", "6a2c8d6883bc0faef76ccb11ac0b7b8ce2e86b99"},
+	{"1.12.0", "92a93e4239886099a71d6596203c52929e8399ca"},
 }
 
 // LastVersion is the version of the newest release.
