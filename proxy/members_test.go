@@ -219,7 +219,7 @@ func TestFileByHand(t *testing.T) {
 		}
 		known, found, err := newClusterFile(fsys.OS, dir).load()
 		if err != nil || !found || !slices.Equal(known.PeerURLs, []string{"http://a:1", "http://b:1"}) {
-			t.Errorf("%s: %q, %v", text, known, err)
+			t.Errorf("%s: %+v, %v", text, known, err)
 		}
 	}
 }

@@ -7,6 +7,7 @@
 //	overview.go  all members, for the page and `pando status`
 //	fitness.go   whether a member can be handed the leadership
 //	metrics.go   what /metrics, /v2/stats and /debug/vars read
+//	secrecy.go   whether the metrics may show the names of keys
 package status
 
 import (
