@@ -3,7 +3,7 @@ package auth
 import (
 	"sync"
 
-	"pando/store"
+	"pando/tree"
 )
 
 // parsedFiles caches what the files of one directory say. The tree decides which files there are,
@@ -15,13 +15,13 @@ type parsedFiles[T any] struct {
 }
 
 type parsedFile[T any] struct {
-	node   *store.Node
+	node   *tree.Node
 	record *T // nil if the file cannot be read
 }
 
 // get returns the record in a file of dir, or nil if there is none. parse is called if the file has
 // changed; was is the record that it replaces, or nil.
-func (p *parsedFiles[T]) get(dir *store.Node, name string, parse func(n *store.Node, was *T) *T) *T {
+func (p *parsedFiles[T]) get(dir *tree.Node, name string, parse func(n *tree.Node, was *T) *T) *T {
 	n := child(dir, name)
 	if n == nil || n.Dir() {
 		return nil
@@ -52,7 +52,7 @@ func (p *parsedFiles[T]) load(name string) parsedFile[T] {
 }
 
 // prune forgets the deleted files once they are half of all.
-func (p *parsedFiles[T]) prune(dir *store.Node) {
+func (p *parsedFiles[T]) prune(dir *tree.Node) {
 	if p.count < 2*dir.Len() {
 		return
 	}
@@ -65,7 +65,7 @@ func (p *parsedFiles[T]) prune(dir *store.Node) {
 }
 
 // child is Node.Child for a directory that may be nil.
-func child(dir *store.Node, name string) *store.Node {
+func child(dir *tree.Node, name string) *tree.Node {
 	if dir == nil {
 		return nil
 	}

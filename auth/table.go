@@ -7,6 +7,7 @@ import (
 
 	"pando/internal/logs/logmark"
 	"pando/store"
+	"pando/tree"
 )
 
 // Where etcd keeps users and roles (docs/dev/spec/data-directory.md, section 4).
@@ -23,14 +24,14 @@ const (
 // else: the reference joins them to a path, and one with dots leads into the key space.
 type table struct {
 	// records is the directory /2, nil if there is none.
-	records *store.Node
+	records *tree.Node
 	service *Service
 }
 
 // account is a stored user, with the root role attached.
 type account struct {
 	User
-	node *store.Node
+	node *tree.Node
 	// Memory outlives the account for as long as the password stays.
 	*Memory
 }
@@ -38,7 +39,7 @@ type account struct {
 // entry is a stored role.
 type entry struct {
 	Role
-	node *store.Node
+	node *tree.Node
 }
 
 // table returns the records of a View.
@@ -47,7 +48,7 @@ func (s *Service) table(v *store.View) table { return table{v.AuthRecords(), s} 
 // user returns a user, or nil if there is none of that name. A login that was verified is remembered
 // for as long as the hash of the password stays.
 func (t table) user(name string) *account {
-	return t.service.users.get(child(t.records, usersName), name, func(n *store.Node, was *account) *account {
+	return t.service.users.get(child(t.records, usersName), name, func(n *tree.Node, was *account) *account {
 		a := &account{node: n, Memory: new(Memory)}
 		if err := json.Unmarshal([]byte(n.Value()), &a.User); err != nil {
 			t.service.unreadable("user", n.Name(), err)
@@ -63,7 +64,7 @@ func (t table) user(name string) *account {
 
 // storedRole returns the record of a role, or nil if there is none of that name.
 func (t table) storedRole(name string) *entry {
-	return t.service.roles.get(child(t.records, rolesName), name, func(n *store.Node, _ *entry) *entry {
+	return t.service.roles.get(child(t.records, rolesName), name, func(n *tree.Node, _ *entry) *entry {
 		e := &entry{node: n}
 		if err := json.Unmarshal([]byte(n.Value()), &e.Role); err != nil {
 			t.service.unreadable("role", n.Name(), err)
@@ -80,11 +81,11 @@ func (s *Service) unreadable(kind, name string, err error) {
 }
 
 // children yields the nodes in a directory below /2. records may be nil.
-func children(records *store.Node, name string) func(yield func(*store.Node) bool) {
+func children(records *tree.Node, name string) func(yield func(*tree.Node) bool) {
 	if dir := child(records, name); dir != nil {
 		return dir.Children()
 	}
-	return func(func(*store.Node) bool) {}
+	return func(func(*tree.Node) bool) {}
 }
 
 // role returns a role, or nil if there is none of that name.

@@ -11,6 +11,7 @@ import (
 	"pando/internal/host/scratch"
 	"pando/internal/v3db"
 	"pando/store"
+	"pando/tree"
 )
 
 // Key is a key or a directory of a backup.
@@ -82,7 +83,7 @@ func visitDatabase(file string, found source, visit func(key, value string, leas
 	})
 }
 
-func walkKeys(n *store.Node, key string, timed bool, visit func(Key)) {
+func walkKeys(n *tree.Node, key string, timed bool, visit func(Key)) {
 	timed = timed || n.Expiration() != 0
 	visit(Key{Name: key, Value: n.Value(), Dir: n.Dir(), Timed: timed})
 	for child := range n.Children() {

@@ -6,11 +6,12 @@ import (
 
 	"pando/internal/compat"
 	"pando/store"
+	"pando/tree"
 )
 
 // State is the v2 side at one moment. It answers what a write would mean, and changes nothing.
 type State struct {
-	root    *store.Node
+	root    *tree.Node
 	dirs    []string
 	pending *store.PendingShare
 	// lax makes an empty range count as a deletion of its first key, as it does in Pando 1.0.

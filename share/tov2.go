@@ -1,6 +1,9 @@
 package share
 
-import "pando/store"
+import (
+	"pando/store"
+	"pando/tree"
+)
 
 // FromV3 does on the v2 side what a v3 transaction did. expired says that it ended a lease. The
 // record is for Again; it is nil if the v2 side is unchanged.
@@ -21,7 +24,7 @@ func (s *Sharing) FromV3(index, term uint64, writes []Write, expired bool) (reco
 }
 
 // node returns what the v2 side has at a key, or nil.
-func (s *Sharing) node(key string) *store.Node {
+func (s *Sharing) node(key string) *tree.Node {
 	root, _ := s.store.Applied()
 	if n, reached := root.Lookup(inKeys(key)); reached == len(inKeys(key)) {
 		return n

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pando/store"
+	"pando/tree"
 )
 
 // Keys lists the keys of the v3 side in [from, end) with their values, in byte order.
@@ -27,7 +28,7 @@ func (st State) filesFrom(dir, from string) iter.Seq2[string, string] {
 
 // walk yields the files below a directory from the relative path from on. It returns false if
 // yield did.
-func walk(dir *store.Node, prefix, from string, yield func(string, string) bool) bool {
+func walk(dir *tree.Node, prefix, from string, yield func(string, string) bool) bool {
 	first, rest, _ := strings.Cut(from, "/")
 	for n := range inKeyOrder(dir, first) {
 		more := true
@@ -48,9 +49,9 @@ func walk(dir *store.Node, prefix, from string, yield func(string, string) bool)
 
 // inKeyOrder lists children from a name on, as if the names of directories ended with a slash: the
 // key a/x sorts after a-1 and a.b, although the name a sorts before them.
-func inKeyOrder(dir *store.Node, from string) iter.Seq[*store.Node] {
-	return func(yield func(*store.Node) bool) {
-		var later []*store.Node // a stack of directories; each name is a prefix of the next
+func inKeyOrder(dir *tree.Node, from string) iter.Seq[*tree.Node] {
+	return func(yield func(*tree.Node) bool) {
+		var later []*tree.Node // a stack of directories; each name is a prefix of the next
 		for i := 1; i < len(from); i++ {
 			if from[i] >= '/' {
 				continue

@@ -28,7 +28,7 @@ func (s *Store) Atomically(steps func() (keep bool)) (index uint64) {
 
 // Check returns the node at a command's path, if that has its PrevValue and PrevIndex. The node never
 // changes. Nothing is counted. Only the apply goroutine calls it.
-func (s *Store) Check(c *Command) (*Node, *Error) {
+func (s *Store) Check(c *Command) (*tree.Node, *Error) {
 	path := cleanPath(c.Path)
 	if c.compares() {
 		return s.compare(path, c)

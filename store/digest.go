@@ -6,6 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/cespare/xxhash/v2"
+
+	"pando/tree"
 )
 
 // checkpointPath tells a checkpoint from other SYNCs. No version of etcd or Pando reads the path
@@ -57,7 +59,7 @@ type treeHasher struct {
 }
 
 // sum hashes everything below dir. A nil directory counts as an empty one.
-func (h *treeHasher) sum(dir *Node) uint64 {
+func (h *treeHasher) sum(dir *tree.Node) uint64 {
 	h.hash.Reset()
 	if dir != nil {
 		h.addChildren(dir, 0)
@@ -65,7 +67,7 @@ func (h *treeHasher) sum(dir *Node) uint64 {
 	return h.hash.Sum64()
 }
 
-func (h *treeHasher) addChildren(dir *Node, depth uint64) {
+func (h *treeHasher) addChildren(dir *tree.Node, depth uint64) {
 	for n := range dir.Children() {
 		if h.err != nil {
 			return
@@ -81,7 +83,7 @@ func (h *treeHasher) addChildren(dir *Node, depth uint64) {
 	}
 }
 
-func (h *treeHasher) add(n *Node, depth uint64) {
+func (h *treeHasher) add(n *tree.Node, depth uint64) {
 	name, value := n.Name(), asInJSON(n.Value())
 	size := uint64(len(value)) + 1
 	if n.Dir() {

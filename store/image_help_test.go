@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"pando/tree"
 )
 
 // imageClock is what random commands count their TTLs from.
@@ -119,7 +121,7 @@ func visibleState(s *Store) string {
 	return b.String()
 }
 
-func dumpNode(b *bytes.Buffer, n *Node, path string) {
+func dumpNode(b *bytes.Buffer, n *tree.Node, path string) {
 	fmt.Fprintf(b, "%q %t %q %v\n", path, n.Dir(), n.Value(), n.Attr())
 	for child := range n.Children() {
 		dumpNode(b, child, path+"/"+child.Name())

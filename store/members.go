@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"pando/tree"
 )
 
 // MemberChangeKind says what a membership change does; the numbers are raft's types of conf changes.
@@ -77,7 +79,7 @@ func (s *Store) ReplaceMembers(added []MemberChange) error {
 
 // Members are the members as they are now, published or not, and the directory of their records, which is another one
 // when anything in it has changed. Only the apply goroutine calls it, and what it returns.
-func (s *Store) Members() (records *Node, members func() []Member) {
+func (s *Store) Members() (records *tree.Node, members func() []Member) {
 	records, _ = s.find(clusterPrefix)
 	return records, func() []Member { return readCluster(records).members }
 }

@@ -9,6 +9,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/store"
+	"pando/tree"
 )
 
 // model is the keys API in the most naive way: a map of whole paths that every command searches. What it answers is
@@ -293,8 +294,8 @@ func eventNode(n *eventhistory.Node) modelNode {
 // dump describes every node below the root of a View.
 func dump(v *store.View) map[string]modelNode {
 	nodes := map[string]modelNode{}
-	var walk func(path string, n *store.Node)
-	walk = func(path string, n *store.Node) {
+	var walk func(path string, n *tree.Node)
+	walk = func(path string, n *tree.Node) {
 		nodes[cmp.Or(path, "/")] = modelNode{n.Dir(), n.Value(), n.Created(), n.Modified(), n.Expiration()}
 		for c := range n.Children() {
 			walk(path+"/"+c.Name(), c)

@@ -4,11 +4,12 @@ import (
 	"iter"
 
 	"pando/eventhistory"
+	"pando/tree"
 )
 
 // history reads the ring of past events, which may begin anywhere. root is the snapshot's tree, or
 // nil if that has not been read yet.
-func (d *decoder) history(root *Node) iter.Seq[*eventhistory.Event] {
+func (d *decoder) history(root *tree.Node) iter.Seq[*eventhistory.Event] {
 	return func(yield func(*eventhistory.Event) bool) {
 		values, wanted := &knownValues{root: root}, true
 		d.inside("EventHistory", func() {
@@ -28,7 +29,7 @@ func (d *decoder) history(root *Node) iter.Seq[*eventhistory.Event] {
 
 // knownValues lets restored events share values, as they did when they were applied.
 type knownValues struct {
-	root *Node
+	root *tree.Node
 	last eventhistory.Node // of the event before
 }
 

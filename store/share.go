@@ -23,7 +23,7 @@ func (s *Store) SetShares(paths []string) {
 func (s *Store) Shares() []string { return s.shares }
 
 // Applied returns the root as it is now, which is not published yet, and how many changes wait to be.
-func (s *Store) Applied() (root *Node, changes int) { return s.tree.Root(), len(s.pending) }
+func (s *Store) Applied() (root *tree.Node, changes int) { return s.tree.Root(), len(s.pending) }
 
 // ShowsKeys reports whether clients can read any key, in the tree or in the event history.
 func (s *Store) ShowsKeys() bool {
@@ -62,7 +62,7 @@ const MaxElements = 4000
 const KeysPrefix = keysPrefix
 
 // Keys returns the directory of that name among the keys of clients, nil if there is none.
-func Keys(root *tree.Node, path string) *Node {
+func Keys(root *tree.Node, path string) *tree.Node {
 	n, reached := root.Lookup(keysPrefix + path)
 	if reached < len(keysPrefix+path) || !n.Dir() {
 		return nil

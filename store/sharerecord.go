@@ -15,7 +15,7 @@ const sharesRecord = clusterPrefix + "/shares"
 // RecordedShares are Shares and the directories whose share etcd has ended, in order.
 func (v *View) RecordedShares() []string { return recordedShares(v.root.Lookup(sharesRecord)) }
 
-func recordedShares(n *Node, reached int) (dirs []string) {
+func recordedShares(n *tree.Node, reached int) (dirs []string) {
 	if reached < len(sharesRecord) || json.Unmarshal([]byte(n.Value()), &dirs) != nil {
 		return nil
 	}
@@ -65,7 +65,7 @@ type RemovedCopy struct {
 // RemovedCopies has the last RemovedCopy of each directory and API.
 func (v *View) RemovedCopies() []RemovedCopy { return removedCopies(v.root.Lookup(removedRecord)) }
 
-func removedCopies(n *Node, reached int) (all []RemovedCopy) {
+func removedCopies(n *tree.Node, reached int) (all []RemovedCopy) {
 	if reached < len(removedRecord) || json.Unmarshal([]byte(n.Value()), &all) != nil {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/store"
+	"pando/tree"
 )
 
 // TestTranscripts runs the conversations in testdata/transcripts; -rewrite writes them anew. Each line of a block is a
@@ -152,7 +153,7 @@ func (tr *transcript) due(expiration int64) string {
 	return " due=" + time.Unix(0, expiration).Sub(tr.start).String()
 }
 
-func (tr *transcript) tree(out *strings.Builder, n *store.Node, path string) {
+func (tr *transcript) tree(out *strings.Builder, n *tree.Node, path string) {
 	for c := range n.Children() {
 		path := path + "/" + c.Name()
 		kind := fmt.Sprintf("%q", c.Value())

@@ -7,9 +7,6 @@ import (
 	"pando/tree"
 )
 
-// Node is a node of the tree. It never changes; any goroutine may read it.
-type Node = tree.Node
-
 // View is the state at one moment. It never changes; any goroutine may read it, and hold it as long as it likes.
 type View struct {
 	// Index is the etcd index, X-Etcd-Index.
@@ -24,10 +21,10 @@ type View struct {
 	// Pending is the one of them whose two sides are not known to be equal yet, or nil.
 	Pending *PendingShare
 
-	root           *Node
+	root           *tree.Node
 	stats          *counters
 	cluster        *cluster
-	auth           *Node // the directory /2
+	auth           *tree.Node // the directory /2
 	authEnabled    bool
 	authKnown      bool // there is a record of whether it is
 	nextExpiration int64
@@ -56,11 +53,11 @@ func (s *Store) newView(raftIndex, raftTerm uint64) *View {
 }
 
 // Root is the root of the whole tree, with etcd's own records in it.
-func (v *View) Root() *Node { return v.root }
+func (v *View) Root() *tree.Node { return v.root }
 
 // Lookup returns the node at path. The error is 100 or 104 with the cause that etcd gives (docs/dev/spec/keys.md,
 // section 6).
-func (v *View) Lookup(path string) (*Node, *Error) {
+func (v *View) Lookup(path string) (*tree.Node, *Error) {
 	path = cleanPath(path)
 	n, reached := v.root.Lookup(path)
 	if reached < len(path) {
@@ -110,7 +107,7 @@ func (v *View) ClusterVersion() string { return v.cluster.version }
 
 // AuthRecords is the directory with the users and roles, nil if there is none. As long as nobody changes anything below it,
 // it is the same node in each View.
-func (v *View) AuthRecords() *Node { return v.auth }
+func (v *View) AuthRecords() *tree.Node { return v.auth }
 
 // AuthEnabled says whether requests have to carry credentials.
 func (v *View) AuthEnabled() bool { return v.authEnabled }

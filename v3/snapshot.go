@@ -17,6 +17,7 @@ import (
 	"pando/internal/guard/rpcmeter"
 	"pando/internal/guard/turns"
 	"pando/store"
+	"pando/tree"
 )
 
 // quorumPatience is how long a snapshot waits to learn whether this member is up to date.
@@ -62,7 +63,7 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 
 // hasKeys reports whether a v2 directory has a key at any depth. Empty directories do not count,
 // because `pando lock` leaves one.
-func hasKeys(dir *store.Node) bool {
+func hasKeys(dir *tree.Node) bool {
 	for child := range dir.Children() {
 		if !child.Dir() || hasKeys(child) {
 			return true

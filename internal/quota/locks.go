@@ -1,6 +1,9 @@
 package quota
 
-import "pando/store"
+import (
+	"pando/store"
+	"pando/tree"
+)
 
 const (
 	// smallKey is the most that a write may add in the room for locks.
@@ -13,9 +16,9 @@ const (
 // lock is a node with a TTL that a Plan adds or enlarges.
 type lock struct {
 	bytes   int64
-	in      *store.Node // the nearest directory above it that exists
-	newDirs bool        // that is not its parent
-	leased  bool        // its TTL is a lease of the v3 API, which the tree does not show
+	in      *tree.Node // the nearest directory above it that exists
+	newDirs bool       // that is not its parent
+	leased  bool       // its TTL is a lease of the v3 API, which the tree does not show
 }
 
 // mayUseRoomForLocks reports whether a plan adds only small keys with a TTL, and they fit into the

@@ -121,7 +121,7 @@ func (p *Plan) Include(other *Plan) {
 func (p *Plan) Growth() int64 { return p.total }
 
 // own is the weight of a node without its children.
-func own(full string, n *store.Node) int64 {
+func own(full string, n *tree.Node) int64 {
 	return tree.WeightOf(full, len(full), len(n.Value()), n.Dir(), n.Expiration() != 0)
 }
 

@@ -71,7 +71,7 @@ func Used(v *store.View) int64 {
 // emptyWeight is that of the directory of the keys itself.
 var emptyWeight = tree.WeightOf(store.KeysPrefix, 0, 0, true, false)
 
-func keysOf(v *store.View) *store.Node { return v.Root().Child(store.KeysPrefix[1:]) }
+func keysOf(v *store.View) *tree.Node { return v.Root().Child(store.KeysPrefix[1:]) }
 
 // Usage returns the quota in bytes, 0 if there is none, and how many requests it has refused.
 func (q *Quota) Usage() (limit int64, refused uint64) {

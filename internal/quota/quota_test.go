@@ -13,6 +13,7 @@ import (
 
 	"pando/store"
 	"pando/test/harness/seeds/property"
+	"pando/tree"
 )
 
 func put(key string, size int) store.Command {
@@ -25,7 +26,7 @@ func apply(s *store.Store, c store.Command) store.Result {
 }
 
 // counted adds the weights of all nodes below a directory, one by one.
-func counted(dir string, n *store.Node) (sum int64) {
+func counted(dir string, n *tree.Node) (sum int64) {
 	for child := range n.Children() {
 		full := dir + "/" + child.Name()
 		sum += own(full, child) + counted(full, child)

@@ -13,6 +13,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/store"
+	"pando/tree"
 )
 
 // Op is one operation. Its method is GET, PUT, POST or DELETE.
@@ -53,7 +54,7 @@ func (ops Ops) ReadOnly() bool { return !ops.AnyWrite(func(*store.Command) bool 
 // Answer is what one operation gave. One field is set.
 type Answer struct {
 	Event   *eventhistory.Event // of a write
-	Node    *store.Node         // of a GET
+	Node    *tree.Node          // of a GET
 	Missing *store.Error        // of a GET whose key is not there, and need not be
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"pando/store"
+	"pando/tree"
 )
 
 // search is what a read looks for below a directory. The texts are in lower case.
@@ -36,7 +36,7 @@ const (
 )
 
 // matches appends the nodes that a search finds in the directory that was asked for, as one list.
-func (e *encoder) matches(n *store.Node, levels int, a *additions) {
+func (e *encoder) matches(n *tree.Node, levels int, a *additions) {
 	f := finder{
 		encoder: e, asked: a, wanted: []byte(a.find), byPath: strings.Contains(a.find, "/"),
 		lowerPath: []byte(strings.ToLower(e.top)),
@@ -52,7 +52,7 @@ func (e *encoder) matches(n *store.Node, levels int, a *additions) {
 
 // within looks at that many levels of a directory whose key is in path: 0 for all. dirMatches says
 // that this key has the wanted text.
-func (f *finder) within(n *store.Node, levels int, dirMatches bool) {
+func (f *finder) within(n *tree.Node, levels int, dirMatches bool) {
 	above, lowerAbove := len(f.path), len(f.lowerPath)
 	from := lowerAbove + 1
 	if f.byPath {
@@ -81,7 +81,7 @@ func (f *finder) within(n *store.Node, levels int, dirMatches bool) {
 }
 
 // take appends or counts a node whose name matches, if its value does too.
-func (f *finder) take(n *store.Node) {
+func (f *finder) take(n *tree.Node) {
 	if n.Dir() && (f.asked.countKeys || f.asked.findValue != "") {
 		return
 	}

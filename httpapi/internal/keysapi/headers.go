@@ -7,6 +7,7 @@ import (
 	"pando/httpapi/internal/wire"
 	"pando/internal/conn/ability"
 	"pando/store"
+	"pando/tree"
 )
 
 // Values of headers are shared between answers: nobody changes a slice that is in a header.
@@ -44,7 +45,7 @@ func (h *Handler) appendPosition(b []byte, index uint64, v *store.View) []byte {
 
 // setValueHeaders is setHeaders for the bare value of a file. Its type keeps a browser from showing
 // the value as a page of this server, or running it as a script.
-func (h *Handler) setValueHeaders(w http.ResponseWriter, v *store.View, n *store.Node) {
+func (h *Handler) setValueHeaders(w http.ResponseWriter, v *store.View, n *tree.Node) {
 	header := w.Header()
 	if fields, ok := w.(ability.FieldsWriter); ok && len(header) == 0 && !isLong(n) {
 		b := append(fields.FieldBuffer(), "Cache-Control: no-store\r\nContent-Type: application/octet-stream"...)

@@ -11,6 +11,7 @@ import (
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/store"
+	"pando/tree"
 )
 
 var (
@@ -156,7 +157,7 @@ func asNotFound(missing *store.Error, path string) *store.Error {
 }
 
 // sendValue answers with the value of the file n, which v has at a path. It returns the bytes sent.
-func (h *Handler) sendValue(w http.ResponseWriter, r *http.Request, v *store.View, path string, n *store.Node) int64 {
+func (h *Handler) sendValue(w http.ResponseWriter, r *http.Request, v *store.View, path string, n *tree.Node) int64 {
 	h.setValueHeaders(w, v, n)
 	if r.Method == http.MethodHead {
 		w.Header()["Content-Length"] = []string{wire.Decimal(uint64(len(n.Value())))}

@@ -7,6 +7,7 @@ import (
 	"pando/httpapi/internal/wire"
 	"pando/internal/guard/access"
 	"pando/store"
+	"pando/tree"
 )
 
 // read answers a GET or HEAD from a View: docs/dev/spec/keys.md, section 6. Headers and body come from the
@@ -79,7 +80,7 @@ func (q *request) quorumView() (*store.View, error) {
 }
 
 // lookup finds the request's key in v, unless mustWait has found the key there.
-func (q *request) lookup(v *store.View) (*store.Node, *store.Error) {
+func (q *request) lookup(v *store.View) (*tree.Node, *store.Error) {
 	if q.found != nil {
 		return q.found, nil
 	}
@@ -87,10 +88,10 @@ func (q *request) lookup(v *store.View) (*store.Node, *store.Error) {
 }
 
 // isLong reports whether the answer with a node has to be charged to the budget.
-func isLong(n *store.Node) bool { return memoryOf(n) > wire.ChunkSize }
+func isLong(n *tree.Node) bool { return memoryOf(n) > wire.ChunkSize }
 
 // beginLong returns the writer for a read of the large node n, which the member's own View v has.
-func (q *request) beginLong(v *store.View, n *store.Node) (_ http.ResponseWriter, end func(), err error) {
+func (q *request) beginLong(v *store.View, n *tree.Node) (_ http.ResponseWriter, end func(), err error) {
 	w, release := q.gate.Pin(q.w, q.r, v, q.cmd.Path, memoryOf(n))
 	if !q.searches(n) {
 		return w, release, nil
@@ -107,7 +108,7 @@ func (q *request) beginLong(v *store.View, n *store.Node) (_ http.ResponseWriter
 }
 
 // topNode appends the node that a GET has asked for, after its opening brace.
-func (e *encoder) topNode(n *store.Node, key string, recursive bool, a *additions) {
+func (e *encoder) topNode(n *tree.Node, key string, recursive bool, a *additions) {
 	e.beginAt(key)
 	switch {
 	case !a.shaped():
@@ -125,7 +126,7 @@ func (e *encoder) topNode(n *store.Node, key string, recursive bool, a *addition
 
 // node appends a node after its key, with the closing brace. The children of a directory are always
 // sorted by name. It visits no further nodes once the client has gone away.
-func (e *encoder) node(n *store.Node, list, recursive bool) {
+func (e *encoder) node(n *tree.Node, list, recursive bool) {
 	if n.Dir() {
 		e.dir()
 	} else {
@@ -144,7 +145,7 @@ func (e *encoder) node(n *store.Node, list, recursive bool) {
 }
 
 // children appends the visible children of a directory, and nothing if there are none.
-func (e *encoder) children(n *store.Node, recursive bool) {
+func (e *encoder) children(n *tree.Node, recursive bool) {
 	separator := `,"nodes":[`
 	above := len(e.path)
 	for child := range n.Children() {
@@ -171,7 +172,7 @@ func (e *encoder) children(n *store.Node, recursive bool) {
 
 // searches reports whether a read walks much of the tree without sending it. Other reads go at the
 // pace of their clients, and end at the first write after those have left.
-func (q *request) searches(n *store.Node) bool {
+func (q *request) searches(n *tree.Node) bool {
 	if q.added.findValue != "" && memoryOf(n) > shortSearchBytes {
 		return true
 	}
@@ -181,7 +182,7 @@ func (q *request) searches(n *store.Node) bool {
 }
 
 // memoryOf is about how many bytes a node keeps in memory, with all that is below it.
-func memoryOf(n *store.Node) int64 {
+func memoryOf(n *tree.Node) int64 {
 	const perNode = 64
 	below := n.Below()
 	return int64(len(n.Value())) + below.Bytes + below.Nodes*perNode

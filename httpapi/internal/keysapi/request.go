@@ -6,6 +6,7 @@ import (
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/store"
+	"pando/tree"
 )
 
 // kind says what a request does. It is decided once, when the request is parsed. The rights that the
@@ -41,9 +42,9 @@ type request struct {
 	ttl        ttlStart
 	omitValues bool // from the response to a write on /v2/raw
 
-	conditional bool        // a header has added a condition to the write
-	admittedAt  uint64      // the log index of the View that has admitted a write
-	found       *store.Node // the node of a read, if mustWait has looked it up
+	conditional bool       // a header has added a condition to the write
+	admittedAt  uint64     // the log index of the View that has admitted a write
+	found       *tree.Node // the node of a read, if mustWait has looked it up
 
 	progress
 }

@@ -34,7 +34,7 @@ type self struct {
 	asked string            // the NAME in the request; "" for all names
 	from  uint64            // the index from which a watch shows events of those keys
 
-	checked *store.Node // the version of selfPrefix that lostMapping has seen last
+	checked *tree.Node // the version of selfPrefix that lostMapping has seen last
 }
 
 // ServeSelf answers as the keys API does for the keys that are mapped to the client's address. Keys begin with the NAME there.
@@ -285,7 +285,7 @@ func (s *self) closestName(key string) (closest string) {
 }
 
 // sorted are the NAMEs that lead to something.
-func (s *self) sorted(v *store.View) (names []string, nodes []*store.Node) {
+func (s *self) sorted(v *store.View) (names []string, nodes []*tree.Node) {
 	for _, name := range slices.Sorted(maps.Keys(s.names)) {
 		if n, err := v.Lookup(path.Join(wire.KeysPrefix, s.names[name])); err == nil {
 			names, nodes = append(names, name), append(nodes, n)
@@ -296,7 +296,7 @@ func (s *self) sorted(v *store.View) (names []string, nodes []*store.Node) {
 
 // root makes up a directory with a child for each NAME. Its children are stand-ins, because a
 // renamed node would be a copy of the value.
-func (s *self) root(v *store.View) (*store.Node, standIns) {
+func (s *self) root(v *store.View) (*tree.Node, standIns) {
 	dir, mapped := tree.NewDraft(), standIns{}
 	names, nodes := s.sorted(v)
 	for i, name := range names {
@@ -339,7 +339,7 @@ var oneLine = strings.NewReplacer("\\", `\\`, "\n", `\n`, "\t", `\t`)
 var oneColumn = strings.NewReplacer("\n", `\n`, "\t", `\t`)
 
 // lines appends the files at and below a node, whose key is in e.path without escapes.
-func (e *encoder) lines(n *store.Node) {
+func (e *encoder) lines(n *tree.Node) {
 	above := len(e.path)
 	if !n.Dir() {
 		e.raw(oneColumn.Replace(string(e.path)) + "\t" + oneLine.Replace(n.Value()) + "\n")

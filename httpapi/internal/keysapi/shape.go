@@ -8,6 +8,7 @@ import (
 	"pando/httpapi/internal/wire"
 	"pando/jsonstring"
 	"pando/store"
+	"pando/tree"
 )
 
 // An answer is shaped if it shows another part of the tree than etcd would. A directory that is not
@@ -15,7 +16,7 @@ import (
 
 // shapedNode appends a node whose key is in e.path. levels is how many levels below it are shown: 0 for all, less than 0
 // for none. top is the node that was asked for, the only one whose children come in pages.
-func (e *encoder) shapedNode(n *store.Node, levels int, a *additions, top bool) {
+func (e *encoder) shapedNode(n *tree.Node, levels int, a *additions, top bool) {
 	if len(e.path) > 0 { // the root has no key
 		e.key()
 	}
@@ -53,7 +54,7 @@ func (e *encoder) shapedNode(n *store.Node, levels int, a *additions, top bool) 
 	e.spill()
 }
 
-func (e *encoder) shapedChildren(n *store.Node, levels int, a *additions, top bool) {
+func (e *encoder) shapedChildren(n *tree.Node, levels int, a *additions, top bool) {
 	below := levels - 1
 	switch levels {
 	case 0:
@@ -94,10 +95,10 @@ func (e *encoder) shapedChildren(n *store.Node, levels int, a *additions, top bo
 }
 
 // standIns maps each child of a made-up directory to the node that is listed under the child's name.
-type standIns map[*store.Node]*store.Node
+type standIns map[*tree.Node]*tree.Node
 
 // listed returns the node that a listing shows under a child's name, or nil if the child is omitted.
-func (e *encoder) listed(child *store.Node, withHidden bool) *store.Node {
+func (e *encoder) listed(child *tree.Node, withHidden bool) *tree.Node {
 	if e.mapped != nil && e.mapped[child] != nil {
 		return e.mapped[child]
 	}
@@ -108,7 +109,7 @@ func (e *encoder) listed(child *store.Node, withHidden bool) *store.Node {
 }
 
 // visible is how many children of a directory are shown. Hidden names lie side by side.
-func visible(n *store.Node, hidden bool) int {
+func visible(n *tree.Node, hidden bool) int {
 	count := n.Len()
 	if hidden {
 		return count

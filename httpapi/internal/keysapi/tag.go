@@ -9,6 +9,7 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
 	"pando/store"
+	"pando/tree"
 )
 
 // forTag returns the claim to the tag of the same directory, which is that of a recursive read.
@@ -17,7 +18,7 @@ func (c *claim) forTag() *claim {
 }
 
 // tagOf returns the tag of a node that is read, if that is a directory and the client asks for it.
-func (q *request) tagOf(v *store.View, n *store.Node) (string, error) {
+func (q *request) tagOf(v *store.View, n *tree.Node) (string, error) {
 	if !q.added.tag || !n.Dir() {
 		return "", nil
 	}
@@ -32,7 +33,7 @@ func (q *request) tagOf(v *store.View, n *store.Node) (string, error) {
 
 // unchanged sets the ETag of an answer, and reports whether the client has named it. That of a key
 // is its modified index. A directory has one only if its tag was asked for.
-func unchanged(w http.ResponseWriter, r *http.Request, n *store.Node, tag string) bool {
+func unchanged(w http.ResponseWriter, r *http.Request, n *tree.Node, tag string) bool {
 	known := knownTags(r.Header["If-None-Match"])
 	if known != nil && !n.Dir() {
 		tag = wire.Decimal(n.Modified())

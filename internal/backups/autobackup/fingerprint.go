@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"pando/internal/wait"
-	"pando/store"
+	"pando/tree"
 )
 
 // memberRecords are the names below /0 that members write by themselves, at a start or at a login.
@@ -48,7 +48,7 @@ type treeHasher struct {
 }
 
 // add hashes a node and all below it.
-func (h *treeHasher) add(n *store.Node) {
+func (h *treeHasher) add(n *tree.Node) {
 	var numbers [16]byte
 	binary.LittleEndian.PutUint64(numbers[:], n.Modified())
 	binary.LittleEndian.PutUint64(numbers[8:], uint64(n.Expiration()))

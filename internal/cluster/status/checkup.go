@@ -11,6 +11,7 @@ import (
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
+	"pando/tree"
 )
 
 // question is the body of a request for a member's status. Earlier releases send none, and ignore it.
@@ -111,7 +112,7 @@ func (r *Reporter) reachedLimit() string {
 
 // hasUnsharedV2Key reports whether the v2 API has a key outside the shares. Directories do not count.
 func hasUnsharedV2Key(v *store.View) bool {
-	shared := map[*store.Node]bool{}
+	shared := map[*tree.Node]bool{}
 	for _, dir := range v.Shares {
 		if n, missing := v.Lookup(store.KeysPrefix + dir); missing == nil {
 			shared[n] = true
@@ -121,7 +122,7 @@ func hasUnsharedV2Key(v *store.View) bool {
 	return missing == nil && hasKeyOutside(keys, shared)
 }
 
-func hasKeyOutside(dir *store.Node, skipped map[*store.Node]bool) bool {
+func hasKeyOutside(dir *tree.Node, skipped map[*tree.Node]bool) bool {
 	for child := range dir.Children() {
 		if !child.Dir() || (!skipped[child] && hasKeyOutside(child, skipped)) {
 			return true

@@ -7,6 +7,7 @@ import (
 
 	"pando/auth"
 	"pando/store"
+	"pando/tree"
 )
 
 // accepted says which of a user's passwords a check accepts. Where the roots of both APIs are admitted,
@@ -23,7 +24,7 @@ const (
 // memories remember checked passwords. They hold for one state of the users of both APIs, and have at
 // most three elements for each name.
 type memories struct {
-	v2     *store.Node
+	v2     *tree.Node
 	v3     uint64
 	byUser map[memoryKey]*auth.Memory
 }
@@ -71,7 +72,7 @@ func (g *Guard) hasPassword(v *store.View, name, password string, kind accepted)
 	return bcrypt.CompareHashAndPassword([]byte(user.Password), []byte(password)) == nil
 }
 
-func (g *Guard) memoryOf(key memoryKey, v2 *store.Node, v3 uint64) *auth.Memory {
+func (g *Guard) memoryOf(key memoryKey, v2 *tree.Node, v3 uint64) *auth.Memory {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.memories.byUser == nil || g.memories.v2 != v2 || g.memories.v3 != v3 {

@@ -6,6 +6,7 @@ import (
 
 	"pando/internal/compat"
 	"pando/store"
+	"pando/tree"
 )
 
 // Restriction is something that etcd 3.4 and later enforce without being told, and that a cluster
@@ -35,7 +36,7 @@ const records = "/0"
 
 // recorded is what one state of that directory says.
 type recorded struct {
-	in      *store.Node
+	in      *tree.Node
 	all     []Restriction
 	shares  Shares // with those that etcd has ended
 	removed Removed

@@ -15,6 +15,7 @@ import (
 	"pando/raft"
 	"pando/share"
 	"pando/store"
+	"pando/tree"
 )
 
 // Options say what a Machine is made of.
@@ -68,7 +69,7 @@ type Machine struct {
 	updatedDirectory bool              // some entry since the start has; see noteUnportable
 	doubtful         map[string]bool   // see reportLostWrite; nil unless etcdctl has copied the log
 	conf             *raftpb.ConfState // see MembersAre
-	members          *store.Node       // the records that levels was read from
+	members          *tree.Node        // the records that levels was read from
 	levels           raft.Levels
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"pando/share"
 	"pando/store"
+	"pando/tree"
 )
 
 // TestReplicasAgree applies a random log of v2, v3 and share entries twice. One replica applies it
@@ -150,8 +151,8 @@ func (r *replica) tree() (description string, files map[string]string) {
 	var text strings.Builder
 	fmt.Fprintln(&text, v.Index, v.Shares, v.Pending)
 	files = map[string]string{}
-	var walk func(dir *store.Node, path string)
-	walk = func(dir *store.Node, path string) {
+	var walk func(dir *tree.Node, path string)
+	walk = func(dir *tree.Node, path string) {
 		for n := range dir.Children() {
 			key := path + "/" + n.Name()
 			fmt.Fprintln(&text, key, n.Value(), n.Created(), n.Modified(), n.Expiration())

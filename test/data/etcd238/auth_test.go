@@ -24,6 +24,7 @@ import (
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
+	"pando/tree"
 )
 
 // authRequest is one random request of those that authentication knows.
@@ -196,8 +197,8 @@ func records(t *testing.T, dir string) string {
 	}
 	s.Publish(1, 1)
 	var out strings.Builder
-	var list func(path string, n *store.Node)
-	list = func(path string, n *store.Node) {
+	var list func(path string, n *tree.Node)
+	list = func(path string, n *tree.Node) {
 		fmt.Fprintf(&out, "%s dir=%v %s\n", path, n.Dir(), bcryptHash.ReplaceAllString(n.Value(), "HASH"))
 		for child := range n.Children() {
 			list(path+"/"+child.Name(), child)

@@ -12,6 +12,7 @@ import (
 	"pando/internal/certs/ca"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/tree"
 )
 
 // Generations knows which certificates have been revoked. The zero value is ready for any goroutine.
@@ -19,7 +20,7 @@ type Generations struct{ last atomic.Pointer[generations] }
 
 // generations are those of the holders in one state of their table.
 type generations struct {
-	in     *store.Node
+	in     *tree.Node
 	byName map[string]string
 }
 

@@ -21,6 +21,7 @@ import (
 	"pando/internal/member/changes"
 	"pando/internal/peers/peer"
 	"pando/store"
+	"pando/tree"
 )
 
 // Member is the member that a Service runs in. Any goroutine may call its methods.
@@ -93,7 +94,7 @@ const (
 func (t table) path() string { return store.EnrollmentPath + "/" + string(t) }
 
 // in returns the table's directory, or nil. It allocates nothing, because every request asks.
-func (t table) in(v *store.View) *store.Node {
+func (t table) in(v *store.View) *tree.Node {
 	n := v.Root()
 	for name := range strings.SplitSeq(store.EnrollmentPath[1:], "/") {
 		if n = n.Child(name); n == nil {
