@@ -45,7 +45,7 @@ func serve(p *program, args []string) int {
 	if join := &cfg.Enrollment.Join; !strings.HasPrefix(*join, "@") {
 		*join = process.HideArgument(*join)
 	}
-	limits := process.ReadLimits()
+	limits := host.ReadLimits()
 	process.LimitMemory(cfg.Limits.Memory, limits)
 	process.SeparateCollector(limits)
 	host.RelaxTimers()
@@ -57,7 +57,7 @@ func serve(p *program, args []string) int {
 	for _, n := range cfg.Notes {
 		log.Log(n.Level, n.Text, markOf(n))
 	}
-	limits.Report(log)
+	process.ReportLimits(limits, log)
 	sig, err := runServer(cfg, log, setLevel)
 	switch {
 	case errors.Is(err, raft.ErrRemoved): // what was asked for, so that nobody starts it again

@@ -6,24 +6,26 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"pando/internal/host"
 )
 
 // LimitMemory has the garbage collector work harder as the process comes near its limit: the one that is given in bytes, if
 // that is not 0; else GOMEMLIMIT; else most of what the machine and the control groups allow.
-func LimitMemory(given int64, l Limits) {
+func LimitMemory(given int64, l host.Limits) {
 	switch {
 	case given > 0:
 		debug.SetMemoryLimit(given)
 	case os.Getenv("GOMEMLIMIT") == "" && l.Memory > 0:
-		debug.SetMemoryLimit(l.heap())
+		debug.SetMemoryLimit(heapLimit(l))
 	}
 }
 
 // leastSpare is kept free of the heap on small machines: for the program's own pages, sockets, the kernel and a shell.
 const leastSpare = 24 << 20
 
-// heap is how much of the memory is for Go: all but a tenth or leastSpare, and half of it in any case.
-func (l Limits) heap() int64 {
+// heapLimit is how much of the memory is for Go: all but a tenth or leastSpare, and half of it in any case.
+func heapLimit(l host.Limits) int64 {
 	return l.Memory - min(l.Memory/2, max(l.Memory/10, leastSpare))
 }
 

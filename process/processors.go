@@ -4,6 +4,8 @@ import (
 	"math"
 	"os"
 	"runtime"
+
+	"pando/internal/host"
 )
 
 // ownThread is the number of processors from which on Go's garbage collector has one for itself. With fewer it takes turns
@@ -17,19 +19,16 @@ const roomy = 512 << 20
 // threads every few milliseconds, to share out those that there are. A GOMAXPROCS in the environment holds. A process that may
 // use only a part of the machine gets fewer threads: with more it would use up its share of a period early, and stand still for
 // the rest of it.
-func SeparateCollector(l Limits) {
-	if n := l.threads(); os.Getenv("GOMAXPROCS") == "" && n != runtime.GOMAXPROCS(0) {
+func SeparateCollector(l host.Limits) {
+	if n := threads(l); os.Getenv("GOMAXPROCS") == "" && n != runtime.GOMAXPROCS(0) {
 		runtime.GOMAXPROCS(n)
 	}
 }
 
 // threads is how many threads run Go's code at a time: two at least, because with one alone all waits while the collector works.
-func (l Limits) threads() int {
-	if !l.processorsLimited() && (l.Memory == 0 || l.Memory >= roomy) {
+func threads(l host.Limits) int {
+	if !l.ProcessorsLimited() && (l.Memory == 0 || l.Memory >= roomy) {
 		return max(ownThread, l.Machine)
 	}
 	return max(2, int(math.Ceil(l.Processors)))
 }
-
-// processorsLimited reports whether the process may use less than the machine has.
-func (l Limits) processorsLimited() bool { return l.Processors < float64(l.Machine) }

@@ -9,11 +9,11 @@ import (
 	"pando/config"
 	"pando/internal/cluster/etcd3"
 	"pando/internal/cluster/status"
+	"pando/internal/host"
 	"pando/internal/member/v3gate"
 	"pando/internal/peers/peer"
 	"pando/internal/ports"
 	"pando/internal/v3db"
-	ownprocess "pando/process"
 	"pando/v3"
 )
 
@@ -34,7 +34,7 @@ func (p *parts) databaseOptions() v3db.Options {
 	c := &p.cfg.V3
 	return v3db.Options{
 		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
-		MemoryBytes: ownprocess.ReadLimits().Memory,
+		MemoryBytes: host.ReadLimits().Memory,
 		QuotaBytes:  c.QuotaBytes, MinTTL: minLease(p.cfg), RecordsCopied: p.past.RecordsCopied, Logger: p.options.Logger.Named(logV3),
 	}
 }

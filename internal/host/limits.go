@@ -1,4 +1,4 @@
-package process
+package host
 
 import (
 	"cmp"
@@ -7,16 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/prometheus/procfs"
-	"go.uber.org/zap"
-
-	"pando/internal/system"
 )
 
 // Limits are what this process may use of the machine.
@@ -61,20 +56,20 @@ func readLimits(root string, allowed int) Limits {
 	if info, err := proc.Meminfo(); err == nil && info.MemTotalBytes != nil {
 		l.Memory = int64(*info.MemTotalBytes)
 	}
-	for _, dir := range groups(proc, root, "cpu") {
-		l.Processors = min(l.Processors, quota(dir))
+	for _, dir := range controlGroups(proc, root, "cpu") {
+		l.Processors = min(l.Processors, processorQuota(dir))
 	}
-	for _, dir := range groups(proc, root, "memory") {
+	for _, dir := range controlGroups(proc, root, "memory") {
 		for _, file := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
-			l.limitMemory(number(dir, file))
+			l.limitMemory(readNumber(dir, file))
 		}
 	}
 	return l
 }
 
-// groups returns the folders of the control group that limits this process's use of one resource, and of the groups above
+// controlGroups returns the folders of the control group that limits this process's use of one resource, and of the groups above
 // it as far as they can be seen: each may be the narrowest. A version 1 hierarchy for the resource goes before version 2.
-func groups(proc procfs.FS, root, controller string) []string {
+func controlGroups(proc procfs.FS, root, controller string) []string {
 	self, err := proc.Self()
 	if err != nil {
 		return nil
@@ -122,8 +117,8 @@ func groups(proc procfs.FS, root, controller string) []string {
 	return nil
 }
 
-// quota is how many processors' time a control group has; infinite if it is not limited.
-func quota(dir string) float64 {
+// processorQuota is how many processors' time a control group has; infinite if it is not limited.
+func processorQuota(dir string) float64 {
 	var used, period float64
 	if text, err := os.ReadFile(filepath.Join(dir, "cpu.max")); err == nil {
 		if n, _ := fmt.Sscan(string(text), &used, &period); n == 2 && used > 0 && period > 0 { // "max" is no number
@@ -131,16 +126,16 @@ func quota(dir string) float64 {
 		}
 		return math.Inf(1)
 	}
-	micros := number(dir, "cpu.cfs_quota_us")
-	every := number(dir, "cpu.cfs_period_us")
+	micros := readNumber(dir, "cpu.cfs_quota_us")
+	every := readNumber(dir, "cpu.cfs_period_us")
 	if micros > 0 && every > 0 { // -1 is no limit
 		return float64(micros) / float64(every)
 	}
 	return math.Inf(1)
 }
 
-// number reads a file that holds one; 0 if there is no such file or it says "max".
-func number(dir, file string) int64 {
+// readNumber reads a file that holds one; 0 if there is no such file or it says "max".
+func readNumber(dir, file string) int64 {
 	text, err := os.ReadFile(filepath.Join(dir, file))
 	if err != nil {
 		return 0
@@ -150,19 +145,5 @@ func number(dir, file string) int64 {
 	return n
 }
 
-// Report says so in the log if this process may use less than the machine has, or if this build
-// is not meant for production.
-func (l Limits) Report(log *zap.Logger) {
-	if system.Portable {
-		log.Info("this portable build is meant for development; use the Linux build in production")
-	}
-	if strconv.IntSize < 64 {
-		log.Warn("Pando is not tested on 32-bit systems, and may run out of address space; use a 64-bit system")
-	}
-	if l.processorsLimited() {
-		log.Info(fmt.Sprintf("this process may use %.3g of %d processors", l.Processors, l.Machine), zap.Int("GOMAXPROCS", runtime.GOMAXPROCS(0)))
-	}
-	if l.MemoryLimited {
-		log.Info(fmt.Sprintf("this process may use %d MiB of memory", l.Memory>>20), zap.Int64("GOMEMLIMIT", debug.SetMemoryLimit(-1)))
-	}
-}
+// ProcessorsLimited reports whether the process may use less than the machine has.
+func (l Limits) ProcessorsLimited() bool { return l.Processors < float64(l.Machine) }
