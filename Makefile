@@ -153,7 +153,7 @@ test-ports: tested-binary compile-ports ## links for macOS and FreeBSD, runs the
 	-@test/harness/install/packages.sh qemu-user strace
 	@PANDO_TEST_PORTS='$(PORTS)' $(LONG) ./test/program/ports
 	@PANDO_TEST_BINARY='$(PORTS)/portable' $(TEST) -tags long,full,portable -p $(JOBS) \
-		./test/conformance ./test/conformance/misc ./test/data/kill ./internal/cli/keycmd ./internal/host/netaddr
+		./test/conformance ./test/conformance/misc ./test/data/kill ./internal/cli/keycmd ./internal/network/netaddr
 
 .PHONY: test-faults
 test-faults: ## ten minutes (PANDO_TEST_CLUSTER_TIME) of kills, pauses, partitions, bad disks and wrong clocks under clients of v2, and ten under those of both APIs
@@ -228,8 +228,8 @@ bench-go: ## the benchmarks of every package
 	go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) $(PRODUCT)
 bench-compare: ## micro-benchmarks (BENCH, BENCHTIME, COUNT) beside those of the commit before, or of BASE, by benchstat
 	@BASE='$(BASE)' BENCH='$(BENCH)' BENCHTIME='$(BENCHTIME)' COUNT='$(COUNT)' test/bench/compare.sh \
-		$(addprefix pando/,tree ttl store eventhistory snapshot raft/wal auth metrics front httpapi \
-			httpapi/internal/keysapi httpapi/internal/parse)
+		$(addprefix pando/,tree ttl store eventhistory snapshot raft/wal httpapi httpapi/internal/keysapi httpapi/internal/parse \
+			internal/security/auth internal/monitoring/metrics internal/api/front)
 bench-compare: BENCHTIME = 200ms
 bench-server: ## the binary over sockets: passwords, crowds, expiry
 	go test -run '^$$' -bench . -benchtime 1x -timeout 60m ./test/bench
@@ -245,7 +245,7 @@ bench-timing: ## the bounds on time that tests state, one test at a time; needs 
 .PHONY: docs
 docs: ## the tables of docs/reference/settings.md and docs/reference/metrics.md, from the code; the chart's copy of the alerts
 	cp docs/alerts.yml packaging/helm/pando/
-	go test -count=1 -vet=off -p 1 -run TestReferencePage ./config ./metrics ./proxy -rewrite
+	go test -count=1 -vet=off -p 1 -run TestReferencePage ./config ./internal/monitoring/metrics ./internal/api/proxy -rewrite
 
 .PHONY: fixture
 fixture: ## records what the earlier RELEASE stores, in test/harness/fixtures

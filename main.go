@@ -7,9 +7,9 @@ import (
 	_ "embed"
 	"os"
 
-	"pando/command"
 	"pando/docs"
-	"pando/process"
+	"pando/internal/cli/command"
+	"pando/internal/cli/process"
 )
 
 //go:embed CHANGELOG.md

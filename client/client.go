@@ -15,11 +15,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/endpoint"
-	"pando/internal/endpoint/doubt"
-	"pando/internal/endpoint/identity"
-	"pando/internal/endpoint/verdict"
-	"pando/urls"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/endpoint/doubt"
+	"pando/internal/network/endpoint/identity"
+	"pando/internal/network/endpoint/verdict"
+	"pando/internal/network/urls"
 )
 
 // DefaultEndpoints are where a server listens unless it is told otherwise.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/endpoint/doubt"
+	"pando/internal/network/endpoint/doubt"
 )
 
 func TestUnknownOutcomes(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // Elect waits until the key does not exist, and creates it with the value, as `pando elect` does.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/internal/endpoint/doubt"
-	"pando/internal/endpoint/verdict"
+	"pando/internal/network/endpoint/doubt"
+	"pando/internal/network/endpoint/verdict"
 )
 
 // The codes of the errors that programs react to.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/endpoint/identity"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/identity"
+	"pando/internal/network/endpoint/v2key"
 	"pando/internal/wait"
 )
 

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/urls"
+	"pando/internal/network/urls"
 )
 
 // Health is a member's answer to GET /health.

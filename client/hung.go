@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 	"pando/internal/wait"
 )
 

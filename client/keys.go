@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/endpoint/v2key"
-	"pando/urls"
+	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/urls"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // locksDir is also where python-etcd has its locks.

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/endpoint"
-	"pando/internal/endpoint/identity"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/endpoint/identity"
 
-	"pando/internal/endpoint/decoding"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/decoding"
+	"pando/internal/network/endpoint/v2key"
 )
 
 const membersPath = "/v2/members"

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/urls"
+	"pando/internal/network/urls"
 )
 
 // At is a moment in the life of a cluster. The zero value is the present.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"pando/urls"
+	"pando/internal/network/urls"
 )
 
 const snapshotPath = "/v2/snapshot"

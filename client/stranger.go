@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
-	"pando/internal/endpoint/verdict"
-	"pando/urls"
+	"pando/internal/network/endpoint/verdict"
+	"pando/internal/network/urls"
 )
 
 // ownField matches the fields by which a member's document is known without its headers. Members

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 const txnPath = "/v2/txn"

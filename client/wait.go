@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 const rawPath = "/v2/raw"

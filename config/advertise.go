@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/host/netaddr"
+	"pando/internal/network/netaddr"
 )
 
 // advertiseClients decides what clients are told to connect to. A proxy tells them nothing.

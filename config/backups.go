@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/datadir"
-	"pando/internal/duration"
+	"pando/config/duration"
+	"pando/internal/host/datadir"
 )
 
 // DefaultBackupDir is where a self-managed member keeps its backups, below the data directory.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/urls"
+	"pando/internal/network/urls"
 )
 
 // lookupTimeout bounds the resolving of the host names of one member's peer URLs.

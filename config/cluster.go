@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/host/netaddr"
-	"pando/urls"
+	"pando/internal/network/netaddr"
+	"pando/internal/network/urls"
 )
 
 // defaultCluster is the --initial-cluster that nobody wrote: the named member alone, at the default peer URLs.

@@ -1,7 +1,7 @@
 package config
 
 import (
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // directories says where the data is, with full paths: whoever reads about them in a message finds them from anywhere.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"pando/internal/duration"
+	"pando/config/duration"
 )
 
 // milliseconds is the flag.Value of every time: a plain number of milliseconds, as etcd 2 has it,

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"pando/internal/flaghelp"
+	"pando/config/flaghelp"
 )
 
 const aboutFlags = `Each flag --my-flag can also be given as PANDO_MY_FLAG or, after that,

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // These are the directories of Pando's image and chart, and of the images that they replace.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/flaghelp"
+	"pando/config/flaghelp"
 	"pando/test/harness/generated"
 )
 

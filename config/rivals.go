@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // override is a value of the configuration file that has lost to a different value from source.

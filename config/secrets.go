@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/urls"
+	"pando/internal/network/urls"
 )
 
 // hidden stands for a password, as url.URL writes it.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/datadir"
-	"pando/internal/duration"
+	"pando/config/duration"
+	"pando/internal/host/datadir"
 )
 
 // CertificateDir is the directory, below the data directory, in which a self-managed member keeps

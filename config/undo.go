@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"pando/internal/duration"
+	"pando/config/duration"
 )
 
 // Undo says how much of its past a member keeps beyond the files that a start needs.

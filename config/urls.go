@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"pando/internal/host/netaddr"
+	"pando/internal/network/netaddr"
 )
 
 // urlSet is what one of the four lists of URLs comes to.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/duration"
+	"pando/config/duration"
 )
 
 // V3 are the settings of etcd's v3 API. Without EnableV3 they mean nothing.

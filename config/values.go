@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"pando/urls"
+	"pando/internal/network/urls"
 )
 
 // SplitList reads a list as people and their scripts write it. Commas and line breaks separate the elements. Blanks,

@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"pando/etcdversion"
+	"pando/internal/network/etcdversion"
 )
 
 // Version is Pando's own. The Makefile reads it from this line for the packages.

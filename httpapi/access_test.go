@@ -16,7 +16,7 @@ import (
 
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/raft"
 	"pando/store"
 	"pando/test/harness/apitest"

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 )
 
 // errorLog takes the lines of an http.Server. A handler's panic is an error. The other lines are

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"pando/peerstats"
+	"pando/internal/monitoring/peerstats"
 	"pando/store"
 )
 

@@ -10,9 +10,9 @@ import (
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
-	"pando/internal/guard/access"
-	"pando/internal/guard/budget"
+	"pando/internal/network/ability"
+	"pando/internal/security/access"
+	"pando/internal/security/budget"
 )
 
 // handler serves the client port.

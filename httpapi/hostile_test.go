@@ -12,7 +12,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
+	"pando/internal/network/ability"
 	"pando/store"
 	"pando/test/harness/apitest"
 )

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 )
 
 // WithHosts has h answer only requests for one of the hosts, as etcd 3.4 does with

@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/conn/pace"
+	"pando/internal/network/pace"
 )
 
 // bodyBudget bounds the memory of all bodies that are longer than a chunk.

@@ -11,11 +11,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
 	"pando/httpapi"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
 	"pando/internal/member/outcome"
+	"pando/internal/security/auth"
 	"pando/store"
 	"pando/test/harness/apitest"
 )

@@ -11,7 +11,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/pace"
+	"pando/internal/network/pace"
 	"pando/test/harness/apitest"
 )
 

@@ -10,8 +10,8 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
-	"pando/internal/history/tracing"
+	"pando/internal/monitoring/tracing"
+	"pando/internal/security/access"
 )
 
 // route is a row of the table in routes.go.

@@ -8,7 +8,7 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 )
 
 // routes is the table of the client port's routes. A row names a path and its handler. It also says

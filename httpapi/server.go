@@ -9,23 +9,23 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
 	"pando/eventhistory"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/wire"
-	"pando/internal/backups/past"
-	"pando/internal/guard/access"
-	"pando/internal/guard/budget"
-	"pando/internal/history/audit"
-	"pando/internal/history/tracing"
-	"pando/internal/history/traffic"
+	"pando/internal/backup/past"
 	"pando/internal/host/memory"
 	"pando/internal/member/clock"
 	"pando/internal/member/health"
-	"pando/internal/txn"
+	"pando/internal/monitoring/audit"
+	"pando/internal/monitoring/tracing"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
+	"pando/internal/security/budget"
+	"pando/internal/security/traffic"
 	"pando/raft"
 	"pando/store"
+	"pando/store/txn"
 )
 
 // Server is the member that answers: what the API needs of replication and of the store. Every method may be called from

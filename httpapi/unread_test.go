@@ -12,7 +12,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/budget"
+	"pando/internal/security/budget"
 	"pando/store"
 	"pando/test/harness/apitest"
 	"pando/test/harness/need"

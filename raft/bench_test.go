@@ -13,7 +13,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/snapshot"
 	"pando/test/harness/nosync"
 )

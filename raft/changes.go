@@ -8,8 +8,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/peers/voters"
 	"pando/internal/wait"
+	"pando/raft/voters"
 )
 
 // change is a change of the membership whose outcome somebody waits for. It is sent once, to a

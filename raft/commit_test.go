@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 	"pando/raft/wal"
 )
 

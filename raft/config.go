@@ -8,10 +8,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/host/memory"
-	"pando/internal/peers/voters"
 	"pando/raft/recovery"
+	"pando/raft/voters"
 	"pando/raft/wal"
 )
 

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/test/harness/nosync"

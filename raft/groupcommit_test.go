@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // maxGathering is how long a batch waits for three quarters of 64 writers.

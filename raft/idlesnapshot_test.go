@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 func TestIdleMemberTakesItsSnapshotEarly(t *testing.T) {

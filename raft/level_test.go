@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/store"
 
 	"go.etcd.io/raft/v3/raftpb"

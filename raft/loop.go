@@ -5,7 +5,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 )
 
 // loop owns the RawNode. It never waits for the disk or the state machine: their work queues here.

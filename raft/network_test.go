@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // network carries messages between nodes of one process. Links keep their order,

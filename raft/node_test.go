@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 const patience = 20 * time.Second // how long a test waits for what must happen

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // witness counts what an Observer is told.

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 	"pando/test/harness/need"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 )
 
 // Propose is ProposeTimed without a timeout of its own, for tests that do not ask for times.

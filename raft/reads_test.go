@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // A read is answered also where the way to the leader and its quorum takes longer than a

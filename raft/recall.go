@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft/wal"
 )
 

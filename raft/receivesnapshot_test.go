@@ -19,8 +19,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 	"pando/snapshot"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"

@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // A disk that was rolled back has a whole log which lacks entries that its member has acknowledged.

@@ -17,8 +17,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 	"pando/test/harness/need"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

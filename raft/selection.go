@@ -7,7 +7,7 @@ import (
 	etcdraft "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
-	"pando/internal/peers/voters"
+	"pando/raft/voters"
 )
 
 // With Config.Voting the leader chooses who votes. It tells package voters what it sees, and

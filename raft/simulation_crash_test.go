@@ -3,7 +3,7 @@ package raft
 import (
 	"errors"
 
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys/fsystest"
 )
 
 // waitForRoom: the disk goroutine waits, and the loop goes on, until there is room.

@@ -7,8 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/fsys/fsystest"
-	"pando/internal/peers/voters"
+	"pando/internal/host/fsys/fsystest"
+	"pando/raft/voters"
 )
 
 // simMember is one machine of a simulation: its disk, and the process on it while that runs.

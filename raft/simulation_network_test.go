@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/peers/admission"
+	"pando/internal/network/admission"
 )
 
 // simNetwork carries messages as bytes. Links keep their order, unless the plan says that they do not.

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"pando/internal/peers/voters"
+	"pando/raft/voters"
 )
 
 // simPlan is what the world of a seed is like.

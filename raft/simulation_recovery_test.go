@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"pando/fsys/fsystest"
-	"pando/internal/peers/admission"
+	"pando/internal/host/fsys/fsystest"
+	"pando/internal/network/admission"
 )
 
 // Faults that strike while a member still recovers from an earlier fault.

@@ -15,11 +15,11 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/host/durable"
-	"pando/internal/peers/peer"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
+	"pando/internal/network/peer"
 	"pando/raft/wal"
 )
 

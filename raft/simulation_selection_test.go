@@ -9,7 +9,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"pando/internal/peers/voters"
+	"pando/raft/voters"
 	"pando/test/harness/need"
 )
 

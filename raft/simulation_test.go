@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys/fsystest"
 )
 
 // The simulation: members in one goroutine, with a clock, a network and disks that are not real,

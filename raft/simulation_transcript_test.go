@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys/fsystest"
 )
 
 // TestTranscripts runs the stories in testdata: what members of a simulation do, told by

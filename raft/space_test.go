@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 )
 
 // fullDisks are the disks of a cluster, each of which can be full: no file can be begun or become

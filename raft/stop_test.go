@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // slow is a state machine whose next command takes until the test lets it go on.

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/test/harness/need"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 )
 
 // move moves a directory, whose new parent need not be there.

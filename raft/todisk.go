@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 	"pando/raft/wal"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"pando/internal/cluster/sites"
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/member/founding"
 	"pando/internal/member/housekeeping"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/raft"
 )

@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/api/ports"
 	"pando/internal/host"
-	"pando/internal/peers/peer"
-	"pando/internal/ports"
+	"pando/internal/network/peer"
 )
 
 // The loggers' names.

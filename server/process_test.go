@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"pando/config"
-	"pando/internal/ports"
+	"pando/internal/api/ports"
 )
 
 // recordedProcess has two parts, with a goroutine between them. It notes the steps of its stop.

@@ -8,17 +8,17 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/discovery"
-	"pando/fsys"
+	"pando/internal/api/ports"
+	"pando/internal/api/proxy"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/cluster/start/discovery"
 	"pando/internal/cluster/takeover"
-	"pando/internal/conn/envproxy"
-	"pando/internal/guard/budget"
 	"pando/internal/host"
-	"pando/internal/peers/peer"
-	"pando/internal/ports"
-	"pando/proxy"
-	"pando/tlsconfig"
+	"pando/internal/host/fsys"
+	"pando/internal/network/envproxy"
+	"pando/internal/network/peer"
+	"pando/internal/network/tlsconfig"
+	"pando/internal/security/budget"
 )
 
 // startProxy binds the ports, finds members to begin with and serves.

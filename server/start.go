@@ -10,11 +10,11 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/discovery"
+	"pando/internal/api/ports"
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/history/recent"
+	"pando/internal/cluster/start/discovery"
 	"pando/internal/host"
-	"pando/internal/ports"
+	"pando/internal/monitoring/recent"
 )
 
 // Options are what the process gives a server.

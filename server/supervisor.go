@@ -10,13 +10,13 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
+	"pando/internal/api/ports"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/datadir"
 	"pando/internal/host"
-	"pando/internal/ports"
+	"pando/internal/host/datadir"
 	"pando/internal/wait"
 )
 

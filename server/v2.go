@@ -5,13 +5,13 @@ import (
 	"net/http"
 
 	"pando/httpapi"
-	"pando/internal/guard/access"
+	"pando/internal/api/ports"
+	"pando/internal/api/ui"
 	"pando/internal/host"
 	"pando/internal/member"
 	"pando/internal/member/health"
 	"pando/internal/member/leaderless"
-	"pando/internal/ports"
-	"pando/ui"
+	"pando/internal/security/access"
 )
 
 // v2API is the handler of the client port, for all but the v3 API.

@@ -5,16 +5,16 @@ import (
 	"net/http"
 	"time"
 
-	"pando/auth"
 	"pando/config"
+	"pando/internal/api/ports"
+	"pando/internal/api/v3"
 	"pando/internal/cluster/etcd3"
 	"pando/internal/cluster/status"
 	"pando/internal/host"
 	"pando/internal/member/v3gate"
-	"pando/internal/peers/peer"
-	"pando/internal/ports"
+	"pando/internal/network/peer"
+	"pando/internal/security/auth"
 	"pando/internal/v3db"
-	"pando/v3"
 )
 
 // v3Server is a *v3.Server. As an interface it stays nil for each of its users if there is none.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"pando/internal/peers/peer"
+	"pando/internal/api/v3"
+	"pando/internal/network/peer"
 	"pando/test/harness/server"
-	"pando/v3"
 )
 
 // TestLeaseRouteOfRelease11: a 404 without a text tells another member that a lease is gone.

@@ -19,8 +19,8 @@ import (
 	"pando/config"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/history/recent"
 	"pando/internal/host"
+	"pando/internal/monitoring/recent"
 	"pando/test/harness/need"
 )
 

@@ -3,7 +3,7 @@ package snapshot
 import (
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // benchPayload is 32 MiB that cost nothing.

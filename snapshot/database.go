@@ -15,7 +15,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // A Database is the part of a state that is kept in a file of its own, as of one moment. It holds that moment's pages of the file

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/protofields"
+	"pando/snapshot/protofields"
 )
 
 // Meta says what a snapshot covers.

@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 const brokenSuffix = ".broken"

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // incomingName is the file that a snapshot of another member is written to. It is not one that Write removes, which may

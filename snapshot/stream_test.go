@@ -8,7 +8,7 @@ import (
 	"os"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/test/harness/seeds"
 )
 

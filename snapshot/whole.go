@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // Whole is a state on its way to somebody else, in the form of OpenWhole. Database is nil if the Stream is all there is.

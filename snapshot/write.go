@@ -12,7 +12,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/wait"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/base64"
 	"time"
 
-	"pando/jsonstring"
+	"pando/store/jsonstring"
 )
 
 // permanent is what etcd writes as the expiration of a node that has none.

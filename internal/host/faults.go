@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 )
 
 // This is the host of servers in tests: a disk and a clock that a test steers

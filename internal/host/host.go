@@ -7,7 +7,7 @@ package host
 import (
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // FS is the file system that the data directory is on.

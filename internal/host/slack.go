@@ -3,7 +3,7 @@ package host
 import (
 	"time"
 
-	"pando/internal/system"
+	"pando/internal/host/system"
 )
 
 // timerSlack is how late the kernel may wake a thread that sleeps. Its default is 50 µs.

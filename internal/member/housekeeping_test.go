@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/compat"
 	"pando/internal/member/housekeeping"
 	"pando/store"
+	"pando/store/compat"
 	"pando/test/harness/inprocess"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"pando/config"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/voters"
+	"pando/raft/voters"
 )
 
 // ClusterID is the cluster's ID.

@@ -12,18 +12,18 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/compat"
-	"pando/internal/datadir"
-	"pando/internal/history/audit"
 	"pando/internal/host"
+	"pando/internal/host/datadir"
 	"pando/internal/host/room"
 	"pando/internal/member/machine"
-	"pando/internal/quota"
+	"pando/internal/monitoring/audit"
+	"pando/internal/monitoring/metrics"
 	"pando/internal/v3db"
 	"pando/internal/wait"
-	"pando/metrics"
 	"pando/raft"
 	"pando/store"
+	"pando/store/compat"
+	"pando/store/quota"
 )
 
 // Options are what a Member is made of. They never change.

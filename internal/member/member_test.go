@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/guard/access"
 	"pando/internal/member/outcome"
+	"pando/internal/security/access"
 	"pando/raft"
 	"pando/store"
 	"pando/test/harness/inprocess"

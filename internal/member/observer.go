@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/metrics"
+	"pando/internal/monitoring/metrics"
 )
 
 // observer is the engine's raft.Observer. It keeps what the metrics cannot be asked for.

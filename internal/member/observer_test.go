@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pando/metrics"
+	"pando/internal/monitoring/metrics"
 )
 
 func TestOnlyRepeatedStallsCount(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/internal/compat"
 	"pando/raft"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Record is this member in the member list. It is empty before the log has named the member.

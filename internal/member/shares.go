@@ -6,14 +6,14 @@ import (
 	"path"
 	"slices"
 
-	"pando/internal/compat"
-	"pando/internal/guard/access"
-	"pando/internal/history/traffic"
 	"pando/internal/member/outcome"
+	"pando/internal/security/access"
+	"pando/internal/security/traffic"
 	"pando/internal/v3db"
 	"pando/raft"
-	"pando/share"
 	"pando/store"
+	"pando/store/compat"
+	"pando/store/share"
 )
 
 // beginShare carries out a command of share.Begins: in steps if the directory is large and all

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"time"
 
-	"pando/internal/guard/access"
 	"pando/internal/member/outcome"
-	"pando/internal/txn"
+	"pando/internal/security/access"
 	"pando/raft"
-	"pando/share"
+	"pando/store/share"
+	"pando/store/txn"
 )
 
 // Transactions proposes the v2 transactions of a member. Any goroutine may use it.

@@ -6,7 +6,7 @@ import (
 
 	"pando/internal/member/outcome"
 	"pando/internal/member/v3gate"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/store"
 	"pando/test/harness/inprocess"
 )

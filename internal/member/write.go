@@ -7,16 +7,16 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/datadir"
-	"pando/internal/guard/access"
-	"pando/internal/history/traffic"
+	"pando/internal/host/datadir"
 	"pando/internal/member/machine"
 	"pando/internal/member/outcome"
-	"pando/internal/quota"
+	"pando/internal/security/access"
+	"pando/internal/security/traffic"
 	"pando/internal/wait"
 	"pando/raft"
-	"pando/share"
 	"pando/store"
+	"pando/store/quota"
+	"pando/store/share"
 )
 
 // Do is Write for a caller whose admission, if it has one, is in ctx.

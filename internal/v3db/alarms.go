@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3alarm"
 	"go.uber.org/zap"
 
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 )
 
 // raisedAlarms are the alarms in the database. Whoever applies the log keeps a copy of the list, so

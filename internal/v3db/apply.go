@@ -6,9 +6,9 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 
-	"pando/internal/compat"
 	"pando/internal/wait"
-	"pando/share"
+	"pando/store/compat"
+	"pando/store/share"
 )
 
 // Apply carries out one entry of the log, unless the database has its effect already. It returns
@@ -86,7 +86,7 @@ func (d *Database) execute(r *pb.InternalRaftRequest, wanted bool) *apply.Result
 }
 
 // passedOver reports whether a request means nothing here. The v2 tree has the members and the
-// cluster's version, and v3/checkpoint.go says why there are no checkpoints beside Pando 1.0.
+// cluster's version, and internal/api/v3/checkpoint.go says why there are no checkpoints beside Pando 1.0.
 func (d *Database) passedOver(r *pb.InternalRaftRequest) bool {
 	return r.ClusterVersionSet != nil || r.ClusterMemberAttrSet != nil || r.DowngradeInfoSet != nil ||
 		r.LeaseCheckpoint != nil && compat.Applied(d.options.Store).HasFirstRelease()

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/host/room"
-	"pando/share"
+	"pando/store/share"
 )
 
 // applyNext applies a request as the next entry, whose index is its ID.

@@ -10,8 +10,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // itemOverhead is about what the file needs for a revision or a lease, besides key and value.

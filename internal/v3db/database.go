@@ -24,14 +24,14 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/host/room"
-	"pando/internal/quota"
 	"pando/internal/v3db/dbfile"
 	"pando/internal/v3db/keycount"
-	"pando/share"
 	"pando/snapshot"
 	"pando/store"
+	"pando/store/quota"
+	"pando/store/share"
 )
 
 // Options configure a Database. The fields are those of v3.Options, which explains them. Only

@@ -16,8 +16,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/v3db/dbfile"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // entry is a put as it stands in the log.

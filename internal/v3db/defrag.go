@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/host/room"
 	"pando/internal/v3db/dbfile"
 	"pando/internal/wait"

@@ -11,9 +11,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/host/room"
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 )
 
 // A disk that fills up stops the database in steps:

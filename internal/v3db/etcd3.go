@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/compat"
+	"pando/store/compat"
 )
 
 // Beside etcd 3.2 to 3.5, nothing is proposed that those would carry out differently. Where they

@@ -13,8 +13,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/cindex"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 
-	"pando/fsys"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
 	"pando/internal/v3db/dbfile"
 	"pando/internal/wait"
 )

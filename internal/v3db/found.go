@@ -14,10 +14,10 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
-	"pando/internal/boltfile/boltpage"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/v3db/dbfile"
 	"pando/snapshot"
+	"pando/snapshot/boltfile/boltpage"
 )
 
 // unusable is the error for a file that is damaged, is missing, or does not fit the log.

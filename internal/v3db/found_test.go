@@ -11,8 +11,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.uber.org/zap"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // TestFound: a database that reaches the snapshot belongs to it, and so does one that came with it and was not installed.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"pando/share"
+	"pando/store/share"
 )
 
 // The numbers of the fields of mvccpb.KeyValue and pb.RangeResponse that are handled without them.

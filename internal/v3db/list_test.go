@@ -17,8 +17,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds/property"
 )

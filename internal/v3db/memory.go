@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/quota"
 	"pando/store"
+	"pando/store/quota"
 )
 
 // The memory of the keys is counted, and not measured. The heap also holds garbage and the requests

@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/boltfile/seal"
+	"pando/snapshot/boltfile/seal"
 )
 
 // Summary describes a database that no server has open.

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/proto"
 
-	"pando/share"
+	"pando/store/share"
 )
 
 // chunkBytes is the size at which a part of a streamed range is complete.

@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/quota"
+	"pando/store/quota"
 )
 
 // Member is the member that a database belongs to.

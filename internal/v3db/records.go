@@ -9,9 +9,9 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 
-	"pando/fsys"
-	"pando/share"
+	"pando/internal/host/fsys"
 	"pando/snapshot"
+	"pando/store/share"
 )
 
 // records is the bucket that says what entries did to the v2 side, by their index. A start replays

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"golang.org/x/sys/unix"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/v3db/dbfile"
 	"pando/internal/wait"
 )

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/share"
+	"pando/store/share"
 )
 
 // ErrShareBusy is the result of a write that may succeed after Database.AwaitShare.

@@ -15,8 +15,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"pando/internal/wait"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // finalWrites turns the changes of a transaction into one write for each key: it may put a key and

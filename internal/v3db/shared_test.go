@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // sharing is a database whose v2 side begins empty, and shares /s from index 10 on.

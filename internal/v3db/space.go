@@ -12,7 +12,7 @@ import (
 
 	"pando/internal/host/memory"
 	"pando/internal/host/room"
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 )
 
 // Space decides which proposals have room, in the quota, the memory and the disk. Any goroutine may use it.

@@ -7,9 +7,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/internal/quota"
-	"pando/share"
 	"pando/store"
+	"pando/store/quota"
+	"pando/store/share"
 )
 
 // ReserveShare keeps room in the v2 quota for what a command that begins a share copies into the tree.

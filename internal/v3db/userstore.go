@@ -19,8 +19,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/metadata"
 
-	"pando/internal/compat"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // userStore is etcd's store of users, roles and tokens, made to agree with the other programs that

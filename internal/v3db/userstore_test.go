@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 	"go.uber.org/zap"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // withPasswords returns a database whose root has no password hash, and a function that applies

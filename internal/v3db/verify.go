@@ -13,9 +13,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/boltfile/boltpage"
-	"pando/internal/boltfile/seal"
 	"pando/internal/v3db/dbfile"
+	"pando/snapshot/boltfile/boltpage"
+	"pando/snapshot/boltfile/seal"
 )
 
 var (

@@ -19,10 +19,10 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/boltfile/livecopy"
-	"pando/internal/datadir"
-	"pando/share"
+	"pando/internal/host/datadir"
+	"pando/snapshot/boltfile/livecopy"
 	"pando/store"
+	"pando/store/share"
 	"pando/test/harness/seeds"
 )
 

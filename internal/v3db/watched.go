@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/share"
+	"pando/store/share"
 )
 
 // eventWork is the memory of mvcc's copy of an event, of which each watcher gets its own.

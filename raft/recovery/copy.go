@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

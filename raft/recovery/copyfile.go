@@ -5,8 +5,8 @@ import (
 	"io"
 	"os"
 
-	"pando/fsys"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
 )
 
 // copyFile copies a file, whose bytes are durable then.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/snapshot"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft/wal"
 )
 

@@ -9,11 +9,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/fsys"
-	"pando/internal/boltfile/boltpage"
-	"pando/internal/boltfile/livecopy"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 	"pando/snapshot"
+	"pando/snapshot/boltfile/boltpage"
+	"pando/snapshot/boltfile/livecopy"
 )
 
 // copyDatabases fills cfg.Scratch with the member's database, and with one that came with the newest

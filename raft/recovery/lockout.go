@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 )
 
 // lockoutName is a directory beside the snapshots. Every etcd 3 tests whether it can write there by

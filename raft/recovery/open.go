@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"path/filepath"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 	"pando/raft/wal"
 )

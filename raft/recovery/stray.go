@@ -12,8 +12,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

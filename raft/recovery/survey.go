@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/snapshot"
 )

@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
 
-	"pando/internal/peers/admission"
+	"pando/internal/network/admission"
 )
 
 // maxAnnounced is how many URLs of an unknown sender are passed on.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/peers/responder"
+	"pando/internal/network/responder"
 )
 
 // maxAsked bounds the body of a question between members, and of its answer, in bytes.

@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/socket"
+	"pando/internal/network/socket"
 	"pando/test/harness/need"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
-	"pando/socket"
+	"pando/internal/network/socket"
 )
 
 // idleBytes is more than rafthttp's own heartbeats can leave unacknowledged on a stream.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"pando/socket"
+	"pando/internal/network/socket"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"pando/internal/host"
+	"pando/internal/network/socket"
 	"pando/internal/wait"
-	"pando/socket"
 )
 
 // newClient makes the HTTP client for what rafthttp has no part in.

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host"
-	"pando/tlsconfig"
+	"pando/internal/network/tlsconfig"
 )
 
 // Handler is what the transport needs of the member that it serves. Its methods are called from many goroutines.

@@ -10,7 +10,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 
-	"pando/socket"
+	"pando/internal/network/socket"
 )
 
 // streamConn is this member's end of a stream that it reads. The other end says something at least every third of a timeout.

@@ -10,9 +10,9 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.uber.org/zap"
 
-	"pando/internal/logs/logmark"
-	"pando/internal/logs/seldom"
-	"pando/internal/peers/admission"
+	"pando/internal/logging/logmark"
+	"pando/internal/logging/seldom"
+	"pando/internal/network/admission"
 	"pando/internal/wait"
 )
 

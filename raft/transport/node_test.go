@@ -17,8 +17,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"pando/internal/network/tlsconfig"
 	"pando/test/harness/server"
-	"pando/tlsconfig"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/peers/responder"
+	"pando/internal/network/responder"
 	"pando/internal/wait"
 )
 

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"pando/internal/network/tlsconfig"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
-	"pando/tlsconfig"
 )
 
 // proxyTo returns the URL of a TCP proxy. It closes a connection that it cannot pass on, and also

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"net/http/httptrace"
 
-	"pando/internal/logs/logmark"
-	"pando/internal/peers/responder"
+	"pando/internal/logging/logmark"
+	"pando/internal/network/responder"
 )
 
 // maxRefusal is how many bytes of a member's refusal are read.

@@ -9,9 +9,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"pando/internal/network/tlsconfig"
 	"pando/test/harness/certs"
 	"pando/test/harness/timing"
-	"pando/tlsconfig"
 )
 
 // secured has a certificate for a member.

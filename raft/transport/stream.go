@@ -16,8 +16,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"pando/internal/network/socket"
 	"pando/internal/wait"
-	"pando/socket"
 )
 
 // Messages between Pandos use the presence connection. Each is four bytes of length, little-endian,

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/logs/seldom"
+	"pando/internal/logging/seldom"
 )
 
 var errStopped = errors.New("transport: stopped")

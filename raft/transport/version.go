@@ -7,7 +7,7 @@ import (
 	"github.com/coreos/go-semver/semver"
 	"go.etcd.io/etcd/api/v3/version"
 
-	"pando/etcdversion"
+	"pando/internal/network/etcdversion"
 )
 
 const (

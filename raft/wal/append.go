@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // Append writes a batch, with one write. ErrNoSpace means that there is no room for it: the log is as it was, and the

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // ParseName reads the number of a segment, and the index of its first entry, from its name.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 	"pando/test/harness/need"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 	"pando/test/harness/must"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"os"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // Etcd3 reports whether etcd 3.x wrote in the log in dir: some record is padded, which etcd 2.3 cannot read. It changes

@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // A bar is a record in the header of a segment that keeps etcd 3.5 from starting, and no other

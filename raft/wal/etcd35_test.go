@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 func TestBarIsSetOnceAndLifted(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"io"
 	"os"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // Fingerprint stands for an entry. It is the same on all members that have that entry.

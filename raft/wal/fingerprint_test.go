@@ -3,7 +3,7 @@ package wal
 import (
 	"testing"
 
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys/fsystest"
 )
 
 func TestLastCommittedSkipsReplacedEntries(t *testing.T) {

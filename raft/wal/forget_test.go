@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // forgetful is a file system that takes what it could not write for written, as Linux does: a sync fails once, and the next one

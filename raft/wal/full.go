@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // A disk can be full in the middle of a write, although the segment has its final size: file systems that copy on write

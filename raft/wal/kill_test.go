@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys/fsystest"
 	"pando/test/harness/seeds"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // Exists reports whether dir, which may be missing, holds a log. An error leaves that open: the caller must not take it

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // Owner says whose log dir holds and when it was last written to. It changes nothing and takes no lock. The Metadata is

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 func TestOwner(t *testing.T) {

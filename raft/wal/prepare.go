@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 	"pando/internal/host/room"
 	"pando/internal/wait"
 )

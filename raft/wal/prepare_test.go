@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/host/room"
 	"pando/test/harness/must"
 )

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 )
 
 // checkName returns nil if a name leads to an open file, fs.ErrNotExist if it leads nowhere, and

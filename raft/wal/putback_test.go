@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 )
 
 func TestRemovedLogWaitsAndIsPutBack(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/protofields"
+	"pando/snapshot/protofields"
 )
 
 // Types of records.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 const (

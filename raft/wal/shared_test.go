@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/test/harness/fixtures"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 )
 
 // When the disk is full the log stays as it is, and goes on by itself when there is room again.

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // Errors that callers tell apart with errors.Is.

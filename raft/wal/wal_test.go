@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/test/harness/fixtures"
 )
 

@@ -11,13 +11,13 @@ import (
 
 // mayRename are the packages that rename files by themselves, and why.
 var mayRename = map[string]string{
-	"fsys":                  "it is the file system",
-	"fsys/fsystest":         "it is the file system of tests",
-	"internal/host/durable": "it has the atomic write",
-	"raft/wal":              "a prepared segment gets its name while it is open and locked",
-	"snapshot":              "a record goes into the log between the sync and the rename",
-	"internal/backups/past": "it moves whole files that the log has given up",
-	"internal/v3db/dbfile":  "a failure after the rename needs other steps than one before it",
+	"internal/host/fsys":          "it is the file system",
+	"internal/host/fsys/fsystest": "it is the file system of tests",
+	"internal/host/durable":       "it has the atomic write",
+	"raft/wal":                    "a prepared segment gets its name while it is open and locked",
+	"snapshot":                    "a record goes into the log between the sync and the rename",
+	"internal/backup/past":        "it moves whole files that the log has given up",
+	"internal/v3db/dbfile":        "a failure after the rename needs other steps than one before it",
 
 	"internal/cluster/start/bootstrap": "it wraps the file system, and passes the call on",
 }
@@ -42,7 +42,7 @@ func TestOneAtomicWrite(t *testing.T) {
 // TestDataDirectoryNames: no path is joined from a literal that package datadir has a constant for.
 func TestDataDirectoryNames(t *testing.T) {
 	all := sources(t)
-	home := all[slices.IndexFunc(all, func(s *source) bool { return s.name == "internal/datadir/datadir.go" })]
+	home := all[slices.IndexFunc(all, func(s *source) bool { return s.name == "internal/host/datadir/datadir.go" })]
 	var names []string
 	for n := range ast.Preorder(home.ast) {
 		if constant, ok := n.(*ast.ValueSpec); ok {
@@ -64,7 +64,7 @@ func TestDataDirectoryNames(t *testing.T) {
 			}
 			for _, name := range pathElements(call) {
 				if callee == "datadir.InMember" || slices.Contains(names, name) {
-					t.Errorf("%s:%d spells out %q: use a constant of internal/datadir", s.name, s.line(n), name)
+					t.Errorf("%s:%d spells out %q: use a constant of internal/host/datadir", s.name, s.line(n), name)
 				}
 			}
 		}

@@ -10,17 +10,17 @@ import (
 
 const module = "pando"
 
-// mayImport has the packages that are held to fewer imports than their layer allows, with all of ours
+// mayImport has the packages that are held to fewer imports than the order of folders allows, with all of ours
 // that they may import. The state machine stays free of everything else, and so does the Go client,
 // which other programs link.
 var mayImport = map[string][]string{
 	"tree":         {},
 	"ttl":          {},
 	"eventhistory": {},
-	"store":        {"eventhistory", "jsonstring", "tree", "ttl"},
+	"store":        {"eventhistory", "store/jsonstring", "tree", "ttl"},
 	"client": {
-		"internal/endpoint", "internal/endpoint/doubt", "internal/endpoint/identity", "internal/endpoint/verdict",
-		"internal/endpoint/decoding", "internal/endpoint/v2key", "internal/wait", "urls",
+		"internal/network/endpoint", "internal/network/endpoint/doubt", "internal/network/endpoint/identity", "internal/network/endpoint/verdict",
+		"internal/network/endpoint/decoding", "internal/network/endpoint/v2key", "internal/wait", "internal/network/urls",
 	},
 }
 
@@ -60,7 +60,7 @@ func TestEngineAlias(t *testing.T) {
 }
 
 // deterministic are the packages that have to do the same on every member: time reaches them inside commands.
-var deterministic = []string{"tree", "ttl", "store", "internal/peers/voters"}
+var deterministic = []string{"tree", "ttl", "store", "raft/voters"}
 
 // TestStateMachineIsDeterministic: no clock, no goroutine, no chance, no I/O in the state machine.
 func TestStateMachineIsDeterministic(t *testing.T) {

@@ -173,7 +173,7 @@ func routes(t *testing.T) (lines []string) {
 		if s.test || strings.HasPrefix(s.dir, "test/") {
 			continue
 		}
-		table := s.name == "httpapi/routes.go" || s.name == "internal/guard/access/classes.go"
+		table := s.name == "httpapi/routes.go" || s.name == "internal/security/access/classes.go"
 		for n := range ast.Preorder(s.ast) {
 			text, ok := n.(*ast.BasicLit)
 			if ok && (ownPeerRoute.MatchString(text.Value) || table && clientRoute.MatchString(text.Value)) {

@@ -97,7 +97,7 @@ func commandsAndRoutes(t *testing.T) (names []string) {
 	for pattern, text := range map[string]string{
 		`(?m)^  (\S+(?: \S+)?)  `: server.Pando(t, "help", "commands"),
 		`\{path: "([^"]+)"`:       readFile(t, "../../httpapi/routes.go"),
-		`(?m)^\t"(/[^"]+)": `:     readFile(t, "../../internal/guard/access/classes.go"),
+		`(?m)^\t"(/[^"]+)": `:     readFile(t, "../../internal/security/access/classes.go"),
 	} {
 		found := regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1)
 		if len(found) == 0 {

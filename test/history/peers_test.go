@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/history/recent"
+	"pando/internal/monitoring/recent"
 	"pando/test/harness/cluster"
 	"pando/test/harness/hosts"
 	"pando/test/harness/must"

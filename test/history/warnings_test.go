@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/history/recent"
+	"pando/internal/monitoring/recent"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/server"

@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/test/harness/server"
 )

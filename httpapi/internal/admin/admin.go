@@ -8,7 +8,7 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/pace"
+	"pando/internal/network/pace"
 )
 
 // member is the part of httpapi.Server that tells what a member knows. Its methods change nothing.

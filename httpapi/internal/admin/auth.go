@@ -8,11 +8,11 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
-	"pando/auth"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
 	"pando/store"
 )
 

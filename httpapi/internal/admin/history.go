@@ -15,9 +15,9 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
-	"pando/internal/history/audit"
-	"pando/internal/history/traffic"
+	"pando/internal/monitoring/audit"
+	"pando/internal/security/access"
+	"pando/internal/security/traffic"
 )
 
 // History serves /v2/history and /v2/top, which tell what the clients of all members have done.

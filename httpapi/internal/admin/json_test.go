@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"testing"
 
-	"pando/auth"
 	"pando/httpapi/internal/wire"
+	"pando/internal/security/auth"
 )
 
 // FuzzReadDocument: a body is read as package json reads its first document.

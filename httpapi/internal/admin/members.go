@@ -15,9 +15,9 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/failover"
+	"pando/internal/network/failover"
+	"pando/internal/network/urls"
 	"pando/store"
-	"pando/urls"
 )
 
 // Members serves /v2/members and /v2/machines.

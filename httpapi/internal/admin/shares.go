@@ -12,10 +12,10 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/compat"
-	"pando/internal/guard/access"
-	"pando/share"
+	"pando/internal/security/access"
 	"pando/store"
+	"pando/store/compat"
+	"pando/store/share"
 )
 
 // Shares serves /v2/shares, the directories that belong to the v3 API as well.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/peerstats"
+	"pando/internal/monitoring/peerstats"
 	"pando/store"
 )
 

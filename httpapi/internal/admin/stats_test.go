@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"pando/httpapi"
-	"pando/peerstats"
+	"pando/internal/monitoring/peerstats"
 	"pando/store"
 	"pando/test/harness/apitest"
 )

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/etcdversion"
 	"pando/httpapi/internal/wire"
+	"pando/internal/network/etcdversion"
 	"pando/store"
 )
 

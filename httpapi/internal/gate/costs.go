@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
-	"pando/internal/guard/turns"
+	"pando/internal/security/access"
+	"pando/internal/security/turns"
 )
 
 // Enter waits for a place of a cost. user is the name that the client has proved, if any.

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/auth"
 	"pando/httpapi/internal/wire"
-	"pando/internal/history/traffic"
+	"pando/internal/security/auth"
+	"pando/internal/security/traffic"
 )
 
 // CredentialsOf reads who a request says that it is from: docs/dev/spec/cluster.md, section 9.2. An empty

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
-	"pando/internal/conn/failover"
+	"pando/internal/network/ability"
+	"pando/internal/network/failover"
 	"pando/internal/wait"
 )
 

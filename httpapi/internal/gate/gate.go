@@ -8,14 +8,14 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
-	"pando/internal/guard/access"
-	"pando/internal/guard/budget"
-	"pando/internal/history/audit"
-	"pando/internal/history/traffic"
 	"pando/internal/member/refusals"
+	"pando/internal/monitoring/audit"
+	"pando/internal/network/ability"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
+	"pando/internal/security/budget"
+	"pando/internal/security/traffic"
 	"pando/store"
 )
 

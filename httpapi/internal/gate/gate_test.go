@@ -12,7 +12,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/store"
 	"pando/test/harness/apitest"
 )

@@ -4,8 +4,8 @@ import (
 	"crypto/subtle"
 	"net/http"
 
-	"pando/auth"
-	"pando/internal/conn/ability"
+	"pando/internal/network/ability"
+	"pando/internal/security/auth"
 )
 
 // maxLastLogin bounds the Authorization header that a connection remembers, in bytes.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/budget"
+	"pando/internal/security/budget"
 	"pando/store"
 )
 

@@ -7,13 +7,13 @@ import (
 	"path"
 	"strings"
 
-	"pando/auth"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
-	"pando/internal/history/audit"
-	"pando/internal/history/traffic"
 	"pando/internal/member/refusals"
-	"pando/internal/peers/peer"
+	"pando/internal/monitoring/audit"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
+	"pando/internal/security/traffic"
 	"pando/store"
 )
 

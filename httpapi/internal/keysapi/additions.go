@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"pando/config/duration"
 	"pando/eventhistory"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/duration"
 	"pando/store"
 )
 

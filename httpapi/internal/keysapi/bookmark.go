@@ -12,7 +12,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
+	"pando/internal/network/ability"
 	"pando/store"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/pace"
+	"pando/internal/network/pace"
 	"pando/internal/wait"
-	"pando/jsonstring"
+	"pando/store/jsonstring"
 )
 
 // encoder writes a JSON answer. It sends a long one piece by piece, so that a listing of a million

@@ -5,12 +5,12 @@ import (
 	"net/http"
 	"strconv"
 
-	"pando/auth"
 	"pando/eventhistory"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/internal/member/refusals"
+	"pando/internal/security/auth"
 	"pando/store"
 )
 

@@ -8,14 +8,14 @@ import (
 	"pando/eventhistory"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/backups/past"
-	"pando/internal/guard/access"
-	"pando/internal/history/tracing"
+	"pando/internal/backup/past"
+	"pando/internal/logging/slowlog"
 	"pando/internal/member/clock"
-	"pando/internal/txn"
+	"pando/internal/monitoring/tracing"
+	"pando/internal/security/access"
 	"pando/raft"
-	"pando/slowlog"
 	"pando/store"
+	"pando/store/txn"
 )
 
 // member is the part of httpapi.Server that the keys API uses.

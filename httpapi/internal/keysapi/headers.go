@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
+	"pando/internal/network/ability"
 	"pando/store"
 	"pando/tree"
 )

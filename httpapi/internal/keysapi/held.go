@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"pando/httpapi/internal/parse"
-	"pando/internal/conn/ability"
-	"pando/internal/guard/access"
+	"pando/internal/network/ability"
+	"pando/internal/security/access"
 	"pando/raft"
 	"pando/store"
 )

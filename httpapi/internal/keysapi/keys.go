@@ -4,11 +4,11 @@ import (
 	"errors"
 	"net/http"
 
-	"pando/auth"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
-	"pando/internal/guard/access"
+	"pando/internal/network/ability"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
 	"pando/store"
 )
 

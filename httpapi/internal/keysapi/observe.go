@@ -7,10 +7,10 @@ import (
 	"go.uber.org/zap"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/history/traffic"
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
+	"pando/internal/logging/slowlog"
+	"pando/internal/security/traffic"
 	"pando/raft"
-	"pando/slowlog"
 )
 
 // quorumGet is the method that etcd's metrics have for quorum reads.

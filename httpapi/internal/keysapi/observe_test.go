@@ -15,10 +15,10 @@ import (
 
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
+	"pando/internal/logging/slowlog"
+	"pando/internal/security/access"
 	"pando/raft"
-	"pando/slowlog"
 	"pando/store"
 	"pando/test/harness/apitest"
 )

@@ -12,12 +12,12 @@ import (
 	"sync"
 	"time"
 
+	"pando/config/duration"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/backups/past"
-	"pando/internal/duration"
-	"pando/internal/guard/access"
-	"pando/internal/guard/budget"
+	"pando/internal/backup/past"
+	"pando/internal/security/access"
+	"pando/internal/security/budget"
 	"pando/store"
 )
 

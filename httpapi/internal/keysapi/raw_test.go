@@ -13,8 +13,8 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
-	"pando/internal/guard/budget"
+	"pando/internal/security/access"
+	"pando/internal/security/budget"
 	"pando/store"
 	"pando/test/harness/apitest"
 )

@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/auth"
 	"pando/eventhistory"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/budget"
-	"pando/internal/history/traffic"
+	"pando/internal/security/auth"
+	"pando/internal/security/budget"
+	"pando/internal/security/traffic"
 	"pando/internal/wait"
 	"pando/store"
 )

@@ -5,7 +5,7 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/store"
 	"pando/tree"
 )

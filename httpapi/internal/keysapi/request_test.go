@@ -12,8 +12,8 @@ import (
 
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/budget"
-	"pando/internal/history/traffic"
+	"pando/internal/security/budget"
+	"pando/internal/security/traffic"
 	"pando/test/harness/apitest"
 	"pando/test/harness/need"
 )

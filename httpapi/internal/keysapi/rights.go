@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/auth"
 	"pando/eventhistory"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
 	"pando/store"
 )
 

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 
-	"pando/auth"
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
+	"pando/internal/security/auth"
 	"pando/store"
 	"pando/tree"
 )

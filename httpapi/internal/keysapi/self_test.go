@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/httpapi"
-	"pando/internal/guard/budget"
+	"pando/internal/security/budget"
 	"pando/test/harness/apitest"
 )
 

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 
 	"pando/httpapi/internal/wire"
-	"pando/jsonstring"
 	"pando/store"
+	"pando/store/jsonstring"
 	"pando/tree"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
+	"pando/internal/network/ability"
 )
 
 // eventMessage is an event as one watch gets it.

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"pando/auth"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
+	"pando/internal/security/auth"
 	"pando/store"
 	"pando/tree"
 )

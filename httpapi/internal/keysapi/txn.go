@@ -6,13 +6,13 @@ import (
 	"net/http"
 	"net/url"
 
-	"pando/auth"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/access"
-	"pando/internal/txn"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
 	"pando/store"
+	"pando/store/txn"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"pando/httpapi"
 	"pando/httpapi/internal/keysapi"
-	"pando/internal/guard/budget"
+	"pando/internal/security/budget"
 	"pando/store"
 	"pando/test/harness/apitest"
 	"pando/test/harness/need"

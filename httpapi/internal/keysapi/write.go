@@ -6,8 +6,8 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
-	"pando/internal/guard/access"
+	"pando/internal/network/ability"
+	"pando/internal/security/access"
 	"pando/store"
 )
 

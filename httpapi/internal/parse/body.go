@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/conn/ability"
-	"pando/internal/conn/pace"
-	"pando/internal/guard/budget"
+	"pando/internal/network/ability"
+	"pando/internal/network/pace"
+	"pando/internal/security/budget"
 	"pando/store"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/budget"
+	"pando/internal/security/budget"
 	"pando/store"
 )
 

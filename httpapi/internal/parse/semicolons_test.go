@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/guard/budget"
+	"pando/internal/security/budget"
 	"pando/store"
 	"pando/test/harness/seeds/property"
 )

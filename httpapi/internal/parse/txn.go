@@ -18,8 +18,8 @@ import (
 	jsoniter "github.com/json-iterator/go"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/txn"
 	"pando/store"
+	"pando/store/txn"
 )
 
 // OpError is the error of one operation of a transaction.

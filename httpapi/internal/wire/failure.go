@@ -7,8 +7,8 @@ import (
 	"net/http"
 
 	"pando/eventhistory"
-	"pando/internal/guard/budget"
 	"pando/internal/member/outcome"
+	"pando/internal/security/budget"
 	"pando/store"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	jsoniter "github.com/json-iterator/go"
 
-	"pando/jsonstring"
+	"pando/store/jsonstring"
 )
 
 // These values of Content-Type are shared between responses, and must not be changed.

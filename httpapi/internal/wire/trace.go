@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"pando/internal/history/tracing"
+	"pando/internal/monitoring/tracing"
 )
 
 // StartSpan returns the span of an answered request, or nil if it is not sampled. route names the

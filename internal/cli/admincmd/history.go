@@ -18,7 +18,7 @@ import (
 	"pando/internal/cli/session"
 	"pando/internal/cli/undo"
 	"pando/internal/cli/v3conn"
-	"pando/internal/history/audit"
+	"pando/internal/monitoring/audit"
 )
 
 // tableRows is how many rows of a long history are aligned with each other.

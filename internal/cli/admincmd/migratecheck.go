@@ -14,16 +14,16 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	backups "pando/backup"
 	"pando/config"
-	"pando/fsys"
+	backups "pando/internal/backup"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/migrate"
 	"pando/internal/cli/session"
 	"pando/internal/cluster/takeover"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 )
 
 // migrateTimeout bounds the questions to a cluster, some of whose members may be silent.

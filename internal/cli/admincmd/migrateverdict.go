@@ -13,8 +13,8 @@ import (
 	"pando/internal/cli/migrate"
 	"pando/internal/cli/session"
 	"pando/internal/cluster/etcd3"
-	"pando/internal/compat"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
+	"pando/store/compat"
 )
 
 // compareTimeout bounds the comparison of the v2 keys, unless --total-timeout is given.

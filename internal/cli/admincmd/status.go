@@ -17,8 +17,8 @@ import (
 	"pando/internal/cli/session"
 	"pando/internal/cli/survey"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/history/audit"
-	"pando/internal/history/recent"
+	"pando/internal/monitoring/audit"
+	"pando/internal/monitoring/recent"
 )
 
 // statusReport is the JSON of `pando status`.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"pando/internal/cli/console"
-	"pando/internal/history/audit"
-	"pando/internal/history/recent"
+	"pando/internal/monitoring/audit"
+	"pando/internal/monitoring/recent"
 )
 
 // briefSpan is how far `pando status` looks back without --since.

@@ -17,13 +17,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
 	"pando/internal/cli/console"
-	"pando/internal/history/audit"
-	"pando/internal/history/recent"
-	"pando/internal/logs/logmark"
-	"pando/internal/logs/seldom"
+	"pando/internal/host/fsys"
+	"pando/internal/logging/logmark"
+	"pando/internal/logging/seldom"
 	"pando/internal/member/refusals"
+	"pando/internal/monitoring/audit"
+	"pando/internal/monitoring/recent"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"

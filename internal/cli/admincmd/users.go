@@ -13,7 +13,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // accountAction carries a command out for one user or role.

@@ -10,9 +10,9 @@ import (
 	"io"
 	"slices"
 
-	backups "pando/backup"
 	"pando/client"
-	"pando/internal/backups/offsite"
+	backups "pando/internal/backup"
+	"pando/internal/backup/offsite"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"

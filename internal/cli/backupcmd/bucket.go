@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
-	backups "pando/backup"
-	"pando/internal/backups/offsite"
+	backups "pando/internal/backup"
+	"pando/internal/backup/offsite"
+	"pando/internal/backup/scratch"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/output"
 	"pando/internal/cli/undo"
-	"pando/internal/host/scratch"
 )
 
 // BucketFlags are the flags of a command that takes a backup URL in place of a file.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	backups "pando/backup"
 	"pando/client"
-	"pando/internal/backups/offsite"
+	backups "pando/internal/backup"
+	"pando/internal/backup/offsite"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 )

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	backups "pando/backup"
+	backups "pando/internal/backup"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"

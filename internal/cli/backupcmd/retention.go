@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	backups "pando/backup"
+	backups "pando/internal/backup"
 	"pando/internal/cli/console"
 )
 

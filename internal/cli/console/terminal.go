@@ -13,7 +13,7 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
 
-	"pando/urls"
+	"pando/internal/network/urls"
 )
 
 // terminal is standard output or standard error, where that is a terminal. It escapes all that a

@@ -20,8 +20,8 @@ import (
 	"go.etcd.io/etcd/etcdctl/v3/ctlv3"
 	"go.etcd.io/etcd/pkg/v3/cobrautl"
 
-	"pando/internal/certs/ca"
 	"pando/internal/cli/localmember"
+	"pando/internal/security/ca"
 )
 
 // The client's library for tables begins with a cache of 650 kB, which every server would keep. A

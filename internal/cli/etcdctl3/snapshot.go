@@ -11,7 +11,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/pflag"
 
-	"pando/backup"
+	"pando/internal/backup"
 )
 
 // usageError is a command line that makes no sense.

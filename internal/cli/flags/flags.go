@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	durations "pando/config/duration"
 	"pando/internal/cli/undo"
-	durations "pando/internal/duration"
 )
 
 // Set holds the flags of one command, with a second name for some of them.

@@ -10,7 +10,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // Elect becomes the leader and runs a program, or with --listen prints who leads.

@@ -18,7 +18,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // The limits of a value on standard input keep an endless input from using up the memory.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/duration"
+	"pando/config/duration"
 )
 
 // isAnswer tells an answer of the API from a file of somebody's own that has an action and a node.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"pando/client"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // SharedExpiry says what a recursive Read, or AskOtherAPI, does about a shared key that expires through

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/endpoint/decoding"
+	"pando/internal/network/endpoint/decoding"
 	"pando/internal/wait"
 )
 

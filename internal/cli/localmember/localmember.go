@@ -20,10 +20,10 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/host/netaddr"
-	"pando/urls"
+	"pando/internal/network/netaddr"
+	"pando/internal/network/urls"
+	"pando/internal/security/ca"
 )
 
 // PackageDataDir is where the package's unit has the data.

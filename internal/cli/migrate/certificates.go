@@ -10,8 +10,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/ports"
-	"pando/tlsconfig"
+	"pando/internal/api/ports"
+	"pando/internal/network/tlsconfig"
 )
 
 const reissue = `Replace the file while etcd still runs: see "Old certificates" in reference/tls.md`

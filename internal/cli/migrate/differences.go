@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/config"
-	"pando/internal/compat"
-	"pando/internal/conn/envproxy"
+	"pando/internal/network/envproxy"
+	"pando/store/compat"
 )
 
 // differences lists what Pando would do differently from this version of etcd, with this data.

@@ -19,9 +19,9 @@ import (
 	"pando/client"
 	"pando/internal/cli/v3conn"
 	"pando/internal/cluster/etcd3"
-	"pando/internal/compat"
-	"pando/internal/endpoint"
-	"pando/internal/peers/peer"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/peer"
+	"pando/store/compat"
 )
 
 // asker reads from the client ports of a cluster.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/endpoint/identity"
+	"pando/internal/network/endpoint/identity"
 	"pando/test/harness/must"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"pando/internal/cluster/etcd3"
-	"pando/internal/compat"
+	"pando/store/compat"
 )
 
 // The next steps.

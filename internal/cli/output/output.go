@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"pando/internal/history/audit"
+	"pando/internal/monitoring/audit"
 )
 
 // Format is the value of --output.

@@ -17,7 +17,7 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/tlsvars"
-	"pando/internal/endpoint"
+	"pando/internal/network/endpoint"
 )
 
 // Connect returns a client of the cluster. Unless --no-sync was given, it has asked for the members.

@@ -17,7 +17,7 @@ import (
 	"pando/internal/cli/exit"
 	"pando/internal/cli/tlsvars"
 	"pando/internal/cli/v3conn"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // Describe is exit.Detail, but uses plain words under the name pando.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"pando/config"
+	durations "pando/config/duration"
 	"pando/internal/cli/console"
 	"pando/internal/cli/flags"
-	durations "pando/internal/duration"
 )
 
 // globals are the values of the global flags that only this package reads.

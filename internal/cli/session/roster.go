@@ -9,7 +9,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/v3conn"
-	"pando/internal/endpoint/identity"
+	"pando/internal/network/endpoint/identity"
 )
 
 // Roster is the member list, for commands that ask each member.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"pando/client"
-	"pando/internal/endpoint/identity"
+	"pando/internal/network/endpoint/identity"
 )
 
 func TestReachSendsNoPasswordWithoutTLS(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"pando/internal/cli/console"
 	"pando/internal/cli/undo"
-	"pando/internal/endpoint/doubt"
+	"pando/internal/network/endpoint/doubt"
 )
 
 // Action runs a command. It receives the arguments that are not flags.

@@ -12,7 +12,7 @@ import (
 	"pando/config"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/keyspace"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // Target is what a command is about. It decides what the other API is asked for a hint.

@@ -7,7 +7,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/history/recent"
+	"pando/internal/monitoring/recent"
 )
 
 // quoteSpan is long, because a lasting problem may have been logged only when it began.

@@ -18,9 +18,9 @@ import (
 	"pando/config"
 	"pando/internal/cli/v3conn"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/endpoint"
-	"pando/internal/endpoint/identity"
-	"pando/internal/peers/peer"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/endpoint/identity"
+	"pando/internal/network/peer"
 )
 
 // extraTime is added to the client's timeout, because a server waits for the other members.

@@ -12,10 +12,10 @@ import (
 
 	"pando/client"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/endpoint"
-	"pando/internal/endpoint/identity"
-	"pando/internal/history/audit"
-	"pando/internal/peers/peer"
+	"pando/internal/monitoring/audit"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/endpoint/identity"
+	"pando/internal/network/peer"
 )
 
 // These errors complete a sentence that begins with a member's name.

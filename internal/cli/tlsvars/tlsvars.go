@@ -19,7 +19,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pando/internal/endpoint"
+	"pando/internal/network/endpoint"
 )
 
 // Spelling has the names of one client's variables.

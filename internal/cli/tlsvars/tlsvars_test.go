@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"pando/internal/cli/tlsvars"
-	"pando/internal/endpoint"
+	"pando/internal/network/endpoint"
 	"pando/test/harness/certs"
 	"pando/test/harness/must"
 	"pando/test/harness/server"

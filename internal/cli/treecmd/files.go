@@ -16,7 +16,7 @@ import (
 	"pando/internal/cli/session"
 	"pando/internal/cli/spill"
 	"pando/internal/cli/v3file"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // withKeyFile calls do with the keys of a file, or of standard input if its name is "-". The file

@@ -15,7 +15,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3file"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // importFlags are those of `import`.

@@ -16,7 +16,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
-	"pando/internal/endpoint/v2key"
+	"pando/internal/network/endpoint/v2key"
 )
 
 // Share begins, ends or lists the sharing of directories between the two APIs.

@@ -12,7 +12,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3conn"
-	"pando/internal/endpoint/identity"
+	"pando/internal/network/endpoint/identity"
 )
 
 // side is one end of a mirror.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	backups "pando/backup"
 	"pando/client"
-	"pando/internal/backups/offsite"
+	backups "pando/internal/backup"
+	"pando/internal/backup/offsite"
 	"pando/internal/cli/backupcmd"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/config/duration"
 	"pando/internal/cli/keyspace"
-	"pando/internal/duration"
 )
 
 // Moment is an index, a time, or a while ago. For the v3 API an index is a revision.

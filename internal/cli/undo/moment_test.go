@@ -6,7 +6,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	"pando/internal/duration"
+	"pando/config/duration"
 )
 
 func TestParseMoment(t *testing.T) {

@@ -120,7 +120,7 @@ func TestPlanOfThePage(t *testing.T) {
 	input, err := json.Marshal(pairs)
 	node := exec.Command("node", "--input-type=module", "--eval", planInPage, string(input))
 	node.Dir, node.Stderr = t.TempDir(), t.Output()
-	if err := errors.Join(err, os.CopyFS(node.Dir, os.DirFS("../../../ui/page")),
+	if err := errors.Join(err, os.CopyFS(node.Dir, os.DirFS("../../api/ui/page")),
 		os.WriteFile(filepath.Join(node.Dir, "package.json"), []byte(`{"type":"module"}`), 0o600)); err != nil {
 		t.Fatal(err)
 	}

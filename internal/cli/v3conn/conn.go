@@ -24,8 +24,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/client"
-	"pando/internal/endpoint/doubt"
-	"pando/internal/endpoint/identity"
+	"pando/internal/network/endpoint/doubt"
+	"pando/internal/network/endpoint/identity"
 	"pando/internal/wait"
 )
 

@@ -26,10 +26,10 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"pando/client"
-	"pando/internal/endpoint"
-	"pando/internal/endpoint/identity"
-	"pando/internal/endpoint/verdict"
-	"pando/urls"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/endpoint/identity"
+	"pando/internal/network/endpoint/verdict"
+	"pando/internal/network/urls"
 )
 
 // pingEvery is how long a stream may be silent before the connection is tested. etcd closes

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/client"
-	"pando/internal/endpoint/verdict"
+	"pando/internal/network/endpoint/verdict"
 )
 
 // failure says why an endpoint has not carried out a call, or may not have.

@@ -10,7 +10,7 @@ import (
 	"net"
 	"net/http"
 
-	"pando/internal/endpoint"
+	"pando/internal/network/endpoint"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"

@@ -10,8 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/client"
-	"pando/internal/endpoint"
-	"pando/internal/endpoint/identity"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/endpoint/identity"
 )
 
 // Identify asks who answers at an endpoint, in whichever API is served there. It keeps no connection.

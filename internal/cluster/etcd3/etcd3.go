@@ -12,10 +12,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/compat"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Options are what New needs.

@@ -11,9 +11,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/compat"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // inClusterOne is a Member that knows only its cluster.

@@ -12,8 +12,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/peers/peer"
-	"pando/internal/peers/responder"
+	"pando/internal/network/peer"
+	"pando/internal/network/responder"
 	"pando/internal/v3db"
 	"pando/internal/wait"
 	"pando/store"

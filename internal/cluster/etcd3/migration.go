@@ -8,10 +8,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/compat"
 	"pando/internal/v3db"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Member is the member that runs beside etcd. Any goroutine may call its methods.

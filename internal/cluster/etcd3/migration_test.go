@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"testing"
 
-	"pando/internal/compat"
 	"pando/internal/member/outcome"
 	"pando/store"
+	"pando/store/compat"
 	"pando/test/harness/inprocess"
 )
 

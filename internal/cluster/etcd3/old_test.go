@@ -11,9 +11,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/compat"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/store"
+	"pando/store/compat"
 	"pando/test/harness/fixtures"
 	"pando/test/harness/inprocess"
 )

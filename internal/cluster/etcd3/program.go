@@ -8,7 +8,7 @@ import (
 
 	"github.com/coreos/go-semver/semver"
 
-	"pando/internal/compat"
+	"pando/store/compat"
 )
 
 // Program is what a member says about itself at /version on its peer port.

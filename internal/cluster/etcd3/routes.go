@@ -14,11 +14,11 @@ import (
 	etcderrors "go.etcd.io/etcd/server/v3/etcdserver/errors"
 
 	"pando/config"
-	"pando/internal/compat"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
-	"pando/internal/peers/responder"
+	"pando/internal/network/peer"
+	"pando/internal/network/responder"
 	"pando/internal/wait"
+	"pando/store/compat"
 )
 
 // The paths on which members of etcd 3 ask each other. They send none of the headers by which

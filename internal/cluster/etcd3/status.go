@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/compat"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Status is the answer of GET /v2/migration.

@@ -9,10 +9,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/compat"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // surveyTimeout bounds the wait for a member that has bound its port and does not serve yet, as a

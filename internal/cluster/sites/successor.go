@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"pando/internal/member"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/store"
 )
 

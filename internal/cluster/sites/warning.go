@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"pando/internal/member"
-	"pando/internal/peers/voters"
+	"pando/raft/voters"
 )
 
 // settleTimeouts is for how many election timeouts a danger has to last before the log names it.

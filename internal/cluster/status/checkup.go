@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"pando/auth"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"pando/internal/cluster/status/overview"
-	"pando/internal/compat"
 	"pando/internal/host/room"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // hungDiskMemory is how long a member counts as unfit after it gave the leadership away because its

@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"time"
 
-	"pando/etcdversion"
-	"pando/internal/backups/offsite"
+	"pando/internal/backup/offsite"
 	"pando/internal/cluster/sites"
-	"pando/internal/quota"
-	"pando/metrics"
-	"pando/peerstats"
+	"pando/internal/monitoring/metrics"
+	"pando/internal/monitoring/peerstats"
+	"pando/internal/network/etcdversion"
 	"pando/store"
+	"pando/store/quota"
 )
 
 // State is what a scrape reads.

@@ -9,11 +9,11 @@ import (
 
 	"pando/internal/cluster/sites"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/compat"
-	"pando/internal/guard/access"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
 	"pando/raft"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // overviewAge is how long an overview is used again, however many pages ask.

@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
-	"pando/internal/backups/past"
-	"pando/internal/history/audit"
-	"pando/internal/history/traffic"
+	"pando/internal/backup/past"
+	"pando/internal/host/fsys"
+	"pando/internal/monitoring/audit"
+	"pando/internal/security/traffic"
 	"pando/test/harness/inprocess"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/internal/wait"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 	"pando/internal/wait"
 	"pando/raft"
 )

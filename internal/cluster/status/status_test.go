@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"pando/internal/cluster/integrity/consistency"
-	"pando/internal/compat"
-	"pando/internal/guard/access"
-	"pando/internal/guard/budget"
 	"pando/internal/member/links"
 	"pando/internal/member/v3gate"
-	"pando/internal/peers/peer"
-	"pando/metrics"
+	"pando/internal/monitoring/metrics"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
+	"pando/internal/security/budget"
+	"pando/store/compat"
 	"pando/test/harness/inprocess"
 )
 

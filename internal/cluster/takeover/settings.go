@@ -3,11 +3,11 @@ package takeover
 import (
 	"slices"
 
-	"pando/backup"
 	"pando/config"
-	"pando/fsys"
-	"pando/internal/compat"
+	"pando/internal/backup"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
+	"pando/store/compat"
 )
 
 // CheckSettings refuses settings that would leave etcd's data behind, or expose that data.

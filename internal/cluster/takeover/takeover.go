@@ -10,10 +10,10 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/compat"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Member is the member that may have been etcd. Any goroutine may call its methods.

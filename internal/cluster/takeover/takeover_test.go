@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/store"
 	"pando/test/harness/inprocess"
 )

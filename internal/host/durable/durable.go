@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 )
 
 // WriteFile replaces a file. It is durable when WriteFile returns nil. One goroutine at a time may

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // StateFile is a small file that a member keeps beside its log. Its owner chooses the format, and

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"pando/fsys"
-	"pando/internal/system"
+	"pando/internal/host/fsys"
+	"pando/internal/host/system"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // zfs is a file system whose fallocate succeeds and makes the file longer, and whose st_blocks counts

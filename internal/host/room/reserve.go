@@ -6,8 +6,8 @@ import (
 	"os"
 	"syscall"
 
-	"pando/fsys"
-	"pando/internal/system"
+	"pando/internal/host/fsys"
+	"pando/internal/host/system"
 )
 
 // Reserve is room that its owner frees when a write finds the disk full. It is a file without a

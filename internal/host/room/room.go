@@ -26,7 +26,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // Each writer leaves so many bytes free for those below it. The log takes the last byte.

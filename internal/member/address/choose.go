@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"pando/config"
-	"pando/internal/host/netaddr"
+	"pando/internal/network/netaddr"
 )
 
 // URLs are what a member advertises.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"pando/config"
-	"pando/internal/host/netaddr"
+	"pando/internal/network/netaddr"
 )
 
 // machine reads addresses such as eth0=10.0.0.1/24. A * marks the default route, a ~ a temporary one.

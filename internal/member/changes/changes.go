@@ -22,7 +22,7 @@ import (
 	"pando/internal/host"
 	"pando/internal/member"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"

@@ -8,12 +8,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/guard/access"
-	"pando/internal/guard/turns"
-	"pando/internal/history/audit"
-	"pando/internal/history/traffic"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
+	"pando/internal/monitoring/audit"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
+	"pando/internal/security/traffic"
+	"pando/internal/security/turns"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"

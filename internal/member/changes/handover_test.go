@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/test/harness/inprocess"
 )
 

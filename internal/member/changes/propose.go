@@ -11,10 +11,10 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/voters"
 	"pando/raft"
+	"pando/raft/voters"
 	"pando/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/raft"
 )
 

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/store"
 )

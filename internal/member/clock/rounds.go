@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"

@@ -3,7 +3,7 @@ package founding
 import (
 	"sync/atomic"
 
-	"pando/internal/peers/admission"
+	"pando/internal/network/admission"
 	"pando/store"
 )
 

@@ -23,9 +23,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
 )
 
 // Mark is a member's copy of the mark. It never changes once it is set. Any goroutine may call its

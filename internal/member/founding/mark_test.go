@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
-	"pando/internal/datadir"
-	"pando/internal/peers/peer"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/store"
 )

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/compat"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Member is the member that needs a mark. Its log has been replayed.

@@ -13,14 +13,14 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/compat"
-	"pando/internal/logs/logmark"
-	"pando/internal/logs/seldom"
+	"pando/internal/logging/logmark"
+	"pando/internal/logging/seldom"
 	"pando/internal/member"
 	"pando/internal/member/clock"
 	"pando/internal/member/v3gate"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Duty is what a feature has to write once the member has published its record.

@@ -7,9 +7,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/compat"
 	"pando/internal/member"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Guard has rules that hold only until the record is published, unless the log has them by then.

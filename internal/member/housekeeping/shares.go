@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/history/traffic"
 	"pando/internal/member"
+	"pando/internal/security/traffic"
 	"pando/internal/wait"
 	"pando/store"
 )

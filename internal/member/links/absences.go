@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/ports"
+	"pando/internal/api/ports"
 	"pando/raft/transport"
 	"pando/test/harness/must"
 	"pando/test/harness/need"

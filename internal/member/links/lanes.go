@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"pando/internal/guard/turns"
+	"pando/internal/security/turns"
 )
 
 // Each call takes a descriptor here, and one of the few connections of the other's peer port. So the

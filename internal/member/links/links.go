@@ -21,17 +21,17 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/compat"
 	"pando/internal/host"
 	"pando/internal/member"
 	"pando/internal/member/founding"
-	"pando/internal/peers/peer"
+	"pando/internal/monitoring/peerstats"
+	"pando/internal/network/peer"
+	"pando/internal/network/tlsconfig"
 	"pando/internal/wait"
-	"pando/peerstats"
 	"pando/raft"
 	"pando/raft/transport"
 	"pando/store"
-	"pando/tlsconfig"
+	"pando/store/compat"
 )
 
 // Options are what Start needs.

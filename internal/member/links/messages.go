@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"

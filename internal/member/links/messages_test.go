@@ -7,7 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/member/founding"
 	"pando/test/harness/inprocess"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"

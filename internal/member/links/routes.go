@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"pando/internal/compat"
 	"pando/internal/member/address"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // detour is where a member was found while the member list had other URLs for it.

@@ -9,11 +9,11 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/compat"
-	"pando/internal/logs/logmark"
-	"pando/internal/peers/peer"
+	"pando/internal/logging/logmark"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Pando 1.0 does not survive some entries that this release proposes. So no message of raft passes

@@ -8,9 +8,9 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/member/founding"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/raft/transport"
 	"pando/store"

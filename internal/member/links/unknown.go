@@ -3,7 +3,7 @@ package links
 import (
 	"go.uber.org/zap"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/store"
 )

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/member/founding"
 	"pando/store"
 	"pando/test/harness/inprocess"

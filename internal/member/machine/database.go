@@ -5,9 +5,9 @@ import (
 	"maps"
 	"sync"
 
-	"pando/internal/compat"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Restored implements raft.Config.Restored: it opens the database if one belongs to the snapshot.

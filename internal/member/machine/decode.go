@@ -7,9 +7,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/internal/txn"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
+	"pando/store/txn"
 )
 
 // Kind says what an entry of the log is about.

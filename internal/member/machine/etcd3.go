@@ -5,9 +5,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/compat"
 	"pando/internal/v3db"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Preview implements recovery.Previewer. Releases up to 1.0 replayed etcd 3's entries by the rules

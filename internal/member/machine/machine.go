@@ -9,12 +9,12 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/history/audit"
-	"pando/internal/txn"
+	"pando/internal/monitoring/audit"
 	"pando/internal/v3db"
 	"pando/raft"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
+	"pando/store/txn"
 	"pando/tree"
 )
 

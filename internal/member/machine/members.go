@@ -6,9 +6,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/compat"
 	"pando/raft"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // ApplyConfChange writes a membership change into the tree, if it is valid there.

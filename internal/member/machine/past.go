@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/v3db"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // v3State is the v3 state as far as the v2 state depends on it. v3db.Database documents the methods.

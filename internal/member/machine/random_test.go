@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 	"pando/tree"
 )
 

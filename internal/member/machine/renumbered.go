@@ -10,10 +10,10 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 	"pando/raft/recovery"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // Package recovery finds these by type assertion.

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/v3db"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 var (

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"strings"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // authRecords is where the v2 API keeps its users, roles and switch.

@@ -6,8 +6,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 func TestChangesRules(t *testing.T) {

@@ -3,8 +3,8 @@ package machine
 import (
 	"go.uber.org/zap"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // etcdPublishes is the entry by which etcd 3.6 says who it is, before it serves anybody.

@@ -7,9 +7,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/txn"
 	"pando/raft"
 	"pando/store"
+	"pando/store/txn"
 )
 
 // etcd 3 replays some entries with another result, and says nothing. It knows no shares, and 3.5

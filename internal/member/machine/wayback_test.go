@@ -7,8 +7,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 type testLockout struct{ holds bool }

@@ -7,9 +7,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/eventhistory"
-	"pando/internal/history/audit"
-	"pando/share"
+	"pando/internal/monitoring/audit"
 	"pando/store"
+	"pando/store/share"
 )
 
 // witness makes audit records of what entries do. It is the only source of records about changes,

@@ -10,11 +10,11 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/eventhistory"
-	"pando/internal/history/audit"
-	"pando/internal/history/traffic"
+	"pando/internal/monitoring/audit"
+	"pando/internal/security/traffic"
 	"pando/raft"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 // manage records a change that is not about a key.

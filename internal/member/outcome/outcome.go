@@ -1,5 +1,5 @@
 // Package outcome is what comes of a request to a member, in the terms of neither API. Each API
-// turns an Error into its own answer in one place: httpapi/internal/wire/failure.go and v3/errors.go.
+// turns an Error into its own answer in one place: httpapi/internal/wire/failure.go and internal/api/v3/errors.go.
 package outcome
 
 import "errors"

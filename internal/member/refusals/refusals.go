@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/logs/logmark"
-	"pando/internal/logs/seldom"
+	"pando/internal/logging/logmark"
+	"pando/internal/logging/seldom"
 	"pando/internal/member/outcome"
 	"pando/store"
 )

@@ -16,16 +16,16 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
-	"pando/internal/compat"
-	"pando/internal/datadir"
-	"pando/internal/guard/access"
+	"pando/internal/host/datadir"
 	"pando/internal/member"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Links know which members are connected.

@@ -14,11 +14,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/compat"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // CheckReplayed warns of v3 keys that etcd had and that are not served, and keeps the directory one

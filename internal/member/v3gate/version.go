@@ -1,9 +1,9 @@
 package v3gate
 
 import (
-	"pando/etcdversion"
-	"pando/internal/compat"
+	"pando/internal/network/etcdversion"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // versionWithV3 is the cluster's version once the log holds v3 requests: etcd 3.4 and 3.5 go on from it.

@@ -6,7 +6,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"pando/internal/boltfile/boltpage"
+	"pando/snapshot/boltfile/boltpage"
 )
 
 const (

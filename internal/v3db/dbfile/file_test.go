@@ -20,7 +20,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 
-	"pando/internal/boltfile/seal"
+	"pando/snapshot/boltfile/seal"
 	"pando/test/harness/seeds"
 )
 

@@ -13,8 +13,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"pando/fsys"
-	"pando/internal/boltfile/seal"
+	"pando/internal/host/fsys"
+	"pando/snapshot/boltfile/seal"
 )
 
 // etcd's backend logs a failed commit as fatal, and relies on its logger to end the process. At

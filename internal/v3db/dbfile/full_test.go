@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/test/harness/need"
 )
 

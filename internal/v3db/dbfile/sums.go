@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
-	"pando/internal/boltfile/seal"
+	"pando/snapshot/boltfile/seal"
 )
 
 // ledger follows the checksums of a generation. It goes on from the stored ones, and never from

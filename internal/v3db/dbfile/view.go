@@ -7,7 +7,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 
-	"pando/internal/system"
+	"pando/internal/host/system"
 )
 
 // Mapped returns the bytes of a file as a read transaction sees them, until that ends. Pages that it

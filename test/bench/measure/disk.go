@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // bareSync is what a write has to wait for at least: pwrite of a small record into a file of 8 MiB that is filled with zeros

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/history/recent"
+	"pando/internal/monitoring/recent"
 	"pando/test/harness/certs"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/compat"
+	"pando/store/compat"
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/must"

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/certs/ca"
+	"pando/internal/security/ca"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
 	"pando/test/harness/server"

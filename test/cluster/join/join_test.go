@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/security/ca"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
 	"pando/test/harness/need"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/internal/wait"
 	"pando/test/harness/managed"
 	"pando/test/harness/must"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/host/room"
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/hosts"

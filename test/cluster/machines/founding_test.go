@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/test/harness/keys"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/endpoint"
+	"pando/internal/network/endpoint"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )

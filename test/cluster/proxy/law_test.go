@@ -13,7 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pando/internal/endpoint/identity"
+	"pando/internal/network/endpoint/identity"
 	"pando/test/harness/cluster"
 	"pando/test/harness/keys"
 	"pando/test/harness/must"

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/test/harness/cluster"
 )

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pando/backup"
+	"pando/internal/backup"
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/keys"

@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"strings"
 
-	"pando/internal/datadir"
-	"pando/internal/peers/verdict"
+	"pando/internal/host/datadir"
+	"pando/internal/member/verdict"
 	"pando/test/harness/inprocess"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"pando/backup"
+	"pando/internal/backup"
 	"pando/test/harness/inprocess"
 	"pando/test/harness/need"
 	harness "pando/test/harness/server"

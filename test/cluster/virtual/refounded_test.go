@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"pando/backup"
-	"pando/internal/datadir"
+	"pando/internal/backup"
+	"pando/internal/host/datadir"
 	"pando/test/harness/inprocess"
 )
 

@@ -22,9 +22,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"pando/config"
-	"pando/internal/certs/ca"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host"
+	"pando/internal/security/ca"
 	"pando/internal/wait"
 	"pando/server"
 	"pando/test/harness/cluster/history/clients"

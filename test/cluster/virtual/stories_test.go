@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/internal/member/founding"
 	"pando/test/harness/inprocess"
 	"pando/test/harness/need"

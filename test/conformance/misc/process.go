@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"pando/internal/system"
+	"pando/internal/host/system"
 	"pando/test/conformance/ordered"
 	"pando/test/conformance/rawhttp"
 )

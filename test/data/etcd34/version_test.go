@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/store"
 	"pando/test/harness/cluster"

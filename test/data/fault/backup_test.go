@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/test/harness/keys"
 	"pando/test/harness/server"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/test/harness/server"
 )
 

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/config"
-	"pando/fsys"
+	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/store"
 	"pando/test/harness/keys"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/peerstats"
+	"pando/internal/monitoring/peerstats"
 	"pando/store"
 )
 

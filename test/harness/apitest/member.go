@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"pando/eventhistory"
-	"pando/internal/guard/access"
-	"pando/internal/txn"
+	"pando/internal/security/access"
 	"pando/raft"
 	"pando/store"
+	"pando/store/txn"
 )
 
 // Member is a Server without replication: a command is applied by whoever brings it.

@@ -11,9 +11,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
 	"pando/httpapi"
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
 	"pando/store"
 )
 

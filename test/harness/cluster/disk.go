@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )

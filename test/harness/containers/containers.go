@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pando/internal/system"
+	"pando/internal/host/system"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"

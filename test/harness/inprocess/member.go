@@ -13,16 +13,16 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/compat"
 	"pando/internal/member"
 	"pando/internal/member/machine"
 	"pando/internal/member/outcome"
-	"pando/internal/peers/peer"
+	"pando/internal/monitoring/metrics"
+	"pando/internal/network/peer"
 	"pando/internal/v3db"
 	"pando/internal/wait"
-	"pando/metrics"
 	"pando/raft"
 	"pando/store"
+	"pando/store/compat"
 	"pando/test/harness/server"
 )
 

@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // Network is one member's peer.Network, in memory.

@@ -3,7 +3,7 @@ const js = require('@eslint/js');
 const globals = require('globals');
 
 module.exports = [
-  { ignores: ['ui/page/vendor/', 'bin/', 'dist/'] },
+  { ignores: ['internal/api/ui/page/vendor/', 'bin/', 'dist/'] },
   js.configs.recommended,
   {
     linterOptions: { reportUnusedDisableDirectives: 'error' },
@@ -16,5 +16,5 @@ module.exports = [
       'prefer-const': ['error', { destructuring: 'all' }],
     },
   },
-  { ignores: ['ui/'], languageOptions: { globals: globals.node } },
+  { ignores: ['internal/api/ui/'], languageOptions: { globals: globals.node } },
 ];

@@ -23,5 +23,5 @@ done
 
 PATH=$tools/node_modules/.bin:$PATH
 eslint --config "$tools/eslint.config.js" --max-warnings 0 .
-tsc --project ui
+tsc --project internal/api/ui
 tsc --project "$tools"

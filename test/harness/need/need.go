@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/system"
+	"pando/internal/host/system"
 )
 
 // Mark stands before each reason in the output of a test.

@@ -4,7 +4,7 @@ package nosync
 import (
 	"io/fs"
 
-	"pando/fsys"
+	"pando/internal/host/fsys"
 )
 
 // FS is the real file system without syncs.

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/system"
+	"pando/internal/host/system"
 	"pando/test/harness/certs"
 	"pando/test/harness/environ"
 )

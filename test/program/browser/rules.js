@@ -1,4 +1,4 @@
-// Quick cases for the page's three rules (see ui/ui.go). Each holds a response back.
+// Quick cases for the page's three rules (see internal/api/ui/ui.go). Each holds a response back.
 const assert = require('node:assert/strict');
 const { adminOfV2, asRoot } = require('./admin.js');
 const { holdResponse, intercept, journey } = require('./page.js');

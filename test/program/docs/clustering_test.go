@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/internal/system"
+	"pando/internal/host/system"
 	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"

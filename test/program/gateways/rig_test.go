@@ -20,10 +20,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/api/proxy"
 	"pando/internal/host"
-	"pando/proxy"
+	"pando/internal/network/urls"
 	"pando/test/harness/must"
-	"pando/urls"
 )
 
 // A fault is a gateway's own HTTP status, or one of these.

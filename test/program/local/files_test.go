@@ -16,7 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"pando/internal/system"
+	"pando/internal/host/system"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/ctl"
+	"pando/internal/cli/ctl"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/seeds"

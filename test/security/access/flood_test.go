@@ -17,7 +17,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/test/harness/apitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/server"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	guard "pando/internal/guard/access"
+	guard "pando/internal/security/access"
 	"pando/test/harness/apitest"
 	"pando/test/harness/server"
 )

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"pando/internal/history/audit"
+	"pando/internal/monitoring/audit"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/shell"

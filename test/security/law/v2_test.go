@@ -16,7 +16,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 	"pando/test/harness/apitest"
 )
 

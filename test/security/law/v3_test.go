@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"pando/internal/guard/access"
+	"pando/internal/security/access"
 )
 
 // rpcs are the methods of the v3 API.

@@ -12,8 +12,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/peers/peer"
-	"pando/internal/peers/verdict"
+	"pando/internal/member/verdict"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/store"
 )

@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/v3db"
 	"pando/store"
 )

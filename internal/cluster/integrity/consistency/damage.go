@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"pando/internal/peers/verdict"
+	"pando/internal/member/verdict"
 	"pando/store"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // route asks for the report of the checkpoint at a log index.

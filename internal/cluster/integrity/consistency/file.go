@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"sync"
 
-	"pando/internal/peers/verdict"
+	"pando/internal/member/verdict"
 )
 
 // verdictFile is the verdict in the data directory. Any goroutine may call its methods after load.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/peers/verdict"
+	"pando/internal/member/verdict"
 	"pando/internal/v3db"
 	"pando/store"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/peers/verdict"
+	"pando/internal/member/verdict"
 	"pando/internal/v3db"
 	"pando/store"
 )

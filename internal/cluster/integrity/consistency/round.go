@@ -10,8 +10,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logs/logmark"
-	"pando/internal/peers/verdict"
+	"pando/internal/logging/logmark"
+	"pando/internal/member/verdict"
 	"pando/internal/v3db"
 	"pando/internal/wait"
 	"pando/store"

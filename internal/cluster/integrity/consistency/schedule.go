@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/compat"
 	"pando/internal/wait"
 	"pando/store"
+	"pando/store/compat"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"sync"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
 	"pando/internal/host/room"
 	"pando/internal/v3db"
 	"pando/raft/wal"

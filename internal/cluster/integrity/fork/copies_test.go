@@ -9,12 +9,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
-	"pando/fsys/fsystest"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
 	"pando/internal/host/room"
 	"pando/internal/v3db"
-	"pando/share"
 	"pando/store"
+	"pando/store/share"
 )
 
 const (

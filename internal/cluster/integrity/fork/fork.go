@@ -25,10 +25,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 	"pando/internal/host/room"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/v3db"
 	"pando/internal/wait"
 	"pando/raft/wal"

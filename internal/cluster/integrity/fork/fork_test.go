@@ -11,8 +11,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/fsys"
-	"pando/internal/peers/peer"
+	"pando/internal/host/fsys"
+	"pando/internal/network/peer"
 	"pando/raft/wal"
 )
 

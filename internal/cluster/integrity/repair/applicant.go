@@ -13,9 +13,9 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
 	"pando/internal/member/address"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/raft/transport"
 	"pando/raft/wal"

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"syscall"
 
-	"pando/fsys"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
 	"pando/internal/host/room"
 	"pando/raft"
 	"pando/raft/wal"

@@ -3,7 +3,7 @@ package repair
 import (
 	"errors"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft"
 	"pando/raft/wal"
 )

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/fsys"
-	"pando/internal/datadir"
 	"pando/internal/host"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
-	"pando/internal/peers/peer"
+	"pando/internal/host/fsys"
+	"pando/internal/network/peer"
 )
 
 // Journal is what a member has to know when its data is gone. The file is JSON, and a line with its

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"pando/config"
-	"pando/fsys"
-	"pando/fsys/fsystest"
-	"pando/internal/peers/peer"
+	"pando/internal/host/fsys"
+	"pando/internal/host/fsys/fsystest"
+	"pando/internal/network/peer"
 )
 
 // TestCrashWhileFilesMove ends the process at each call of the file system in turn. The next one

@@ -3,7 +3,7 @@ package repair
 import (
 	"strings"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // Refounded ends a single server that has founded a new cluster, although it is a member of an

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/history/audit"
-	"pando/internal/logs/logmark"
+	"pando/internal/logging/logmark"
+	"pando/internal/monitoring/audit"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"

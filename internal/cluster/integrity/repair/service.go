@@ -15,15 +15,15 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/compat"
-	"pando/internal/history/traffic"
 	"pando/internal/host"
 	"pando/internal/member/changes"
-	"pando/internal/peers/peer"
-	"pando/internal/peers/verdict"
+	"pando/internal/member/verdict"
+	"pando/internal/network/peer"
+	"pando/internal/security/traffic"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
+	"pando/store/compat"
 )
 
 // Member is the member that a Service runs in. Any goroutine may call its methods.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"pando/internal/datadir"
 	"pando/internal/host"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 	"pando/raft/wal"
 )

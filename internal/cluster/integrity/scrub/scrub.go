@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/member"
 	"pando/internal/wait"
 	"pando/store"

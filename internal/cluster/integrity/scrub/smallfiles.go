@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pando/fsys"
-	"pando/internal/datadir"
 	"pando/internal/host"
+	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
 )
 
 // maxSmallBytes bounds the copies that one look takes.

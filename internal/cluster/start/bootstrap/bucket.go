@@ -15,12 +15,12 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/backups/offsite"
-	"pando/internal/certs/ca"
+	"pando/internal/backup/offsite"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/datadir"
-	"pando/internal/peers/peer"
+	"pando/internal/host/datadir"
+	"pando/internal/network/peer"
+	"pando/internal/security/ca"
 	"pando/raft"
 	"pando/raft/recovery"
 )

@@ -7,9 +7,9 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/discovery"
+	"pando/internal/cluster/start/discovery"
 	"pando/internal/host"
-	"pando/tlsconfig"
+	"pando/internal/network/tlsconfig"
 )
 
 // Discovery returns the service of --discovery.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/fsys"
 	"pando/internal/cluster/integrity/repair"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 	"pando/internal/member/founding"
 	"pando/internal/wait"
 	"pando/raft/wal"

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/backups/autobackup"
+	"pando/internal/backup/autobackup"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // enrollment is where a self-managed member gets its CA.

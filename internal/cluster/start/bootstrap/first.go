@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/discovery"
 	"pando/internal/cluster/etcd3"
-	"pando/internal/peers/peer"
+	"pando/internal/cluster/start/discovery"
+	"pando/internal/network/peer"
 	"pando/raft"
 )
 

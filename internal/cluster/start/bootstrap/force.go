@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/datadir"
-	"pando/internal/peers/peer"
-	"pando/internal/peers/verdict"
+	"pando/internal/host/datadir"
+	"pando/internal/member/verdict"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/raft/recovery"
 	"pando/store"

@@ -11,7 +11,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/etcd3"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/store"
 )

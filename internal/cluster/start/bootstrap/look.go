@@ -11,12 +11,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/backup"
 	"pando/config"
-	"pando/internal/backups/autobackup"
+	"pando/internal/backup"
+	"pando/internal/backup/autobackup"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/raft"
 )
 

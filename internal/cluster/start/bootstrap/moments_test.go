@@ -13,12 +13,12 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/fsys"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/datadir"
-	"pando/internal/peers/peer"
-	"pando/internal/peers/verdict"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
+	"pando/internal/member/verdict"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/test/harness/need"
 )

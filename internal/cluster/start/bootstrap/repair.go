@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pando/fsys"
 	"pando/internal/cluster/integrity/repair"
-	"pando/internal/datadir"
-	"pando/internal/logs/logmark"
-	"pando/internal/peers/verdict"
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
+	"pando/internal/logging/logmark"
+	"pando/internal/member/verdict"
 	"pando/raft"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/backup"
 	"pando/config"
-	"pando/internal/datadir"
-	"pando/internal/logs/logmark"
+	"pando/internal/backup"
+	"pando/internal/host/datadir"
+	"pando/internal/logging/logmark"
 	"pando/raft"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/etcd3"
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 	"pando/internal/v3db"
 	"pando/raft"
 	"pando/raft/wal"

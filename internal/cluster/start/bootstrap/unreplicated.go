@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/datadir"
+	"pando/internal/host/datadir"
 )
 
 // The only voter serves without its replicas. If it is an old copy, its own writes soon hide that a

@@ -15,11 +15,11 @@ import (
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/host"
-	"pando/internal/host/netaddr"
 	"pando/internal/member/changes"
-	"pando/internal/peers/peer"
+	"pando/internal/network/netaddr"
+	"pando/internal/network/peer"
+	"pando/internal/network/urls"
 	"pando/store"
-	"pando/urls"
 )
 
 // claim reserves a name for a new member, which publishes it only once it has caught up.

@@ -12,11 +12,11 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/certs/ca"
-	"pando/internal/history/traffic"
-	"pando/internal/host/netaddr"
 	"pando/internal/member/address"
-	"pando/internal/peers/peer"
+	"pando/internal/network/netaddr"
+	"pando/internal/network/peer"
+	"pando/internal/security/ca"
+	"pando/internal/security/traffic"
 )
 
 // certifiedJoiner shows a member's certificate that exists only in memory.

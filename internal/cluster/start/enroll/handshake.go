@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/auth"
-	"pando/internal/certs/ca"
+	"pando/internal/security/auth"
+	"pando/internal/security/ca"
 	"pando/internal/wait"
 	"pando/store"
 	"pando/tree"

@@ -15,10 +15,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
-	"pando/internal/certs/ca"
-	"pando/internal/certs/expiry"
-	"pando/metrics"
+	"pando/internal/monitoring/expiry"
+	"pando/internal/monitoring/metrics"
+	"pando/internal/security/auth"
+	"pando/internal/security/ca"
 	"pando/store"
 )
 

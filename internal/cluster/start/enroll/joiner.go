@@ -18,13 +18,13 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/config"
-	"pando/internal/certs/ca"
-	"pando/internal/endpoint"
-	"pando/internal/guard/access"
 	"pando/internal/host"
-	"pando/internal/host/netaddr"
 	"pando/internal/member/address"
-	"pando/internal/peers/peer"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/netaddr"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
+	"pando/internal/security/ca"
 	"pando/internal/wait"
 )
 

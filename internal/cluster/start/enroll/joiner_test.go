@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/certs/ca"
+	"pando/internal/security/ca"
 )
 
 // The CA's certificate is public, so anybody can send it along with his own.

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"pando/internal/certs/ca"
-	"pando/internal/endpoint"
-	"pando/internal/peers/peer"
+	"pando/internal/network/endpoint"
+	"pando/internal/network/peer"
+	"pando/internal/security/ca"
 )
 
 // Local is a member on this machine, as root reaches it.

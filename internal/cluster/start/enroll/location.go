@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/certs/ca"
-	"pando/internal/host/netaddr"
 	"pando/internal/member/address"
+	"pando/internal/network/netaddr"
+	"pando/internal/security/ca"
 )
 
 // maxFormer bounds the earlier peer URLs that a member remembers.

@@ -9,12 +9,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/certs/ca"
-	"pando/internal/guard/access"
-	"pando/internal/history/audit"
-	"pando/internal/history/traffic"
-	"pando/internal/logs/logmark"
-	"pando/internal/peers/peer"
+	"pando/internal/logging/logmark"
+	"pando/internal/monitoring/audit"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
+	"pando/internal/security/ca"
+	"pando/internal/security/traffic"
 )
 
 const (

@@ -15,12 +15,12 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/fsys"
-	"pando/internal/certs/ca"
 	"pando/internal/host"
-	"pando/internal/host/netaddr"
+	"pando/internal/host/fsys"
 	"pando/internal/member/address"
-	"pando/internal/peers/peer"
+	"pando/internal/network/netaddr"
+	"pando/internal/network/peer"
+	"pando/internal/security/ca"
 )
 
 // Setup describes a member that is about to start.

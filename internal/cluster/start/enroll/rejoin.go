@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"time"
 
-	"pando/internal/certs/ca"
-	"pando/internal/host/netaddr"
 	"pando/internal/member/address"
-	"pando/internal/peers/peer"
+	"pando/internal/network/netaddr"
+	"pando/internal/network/peer"
+	"pando/internal/security/ca"
 	"pando/store"
 )
 

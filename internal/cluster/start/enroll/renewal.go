@@ -8,8 +8,8 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/certs/ca"
 	"pando/internal/host"
+	"pando/internal/security/ca"
 	"pando/internal/wait"
 )
 

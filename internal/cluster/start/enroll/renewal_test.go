@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/certs/ca"
+	"pando/internal/security/ca"
 )
 
 // reloading are ports that report each reload.

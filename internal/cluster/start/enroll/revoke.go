@@ -10,8 +10,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
-	"pando/internal/certs/ca"
+	"pando/internal/security/auth"
+	"pando/internal/security/ca"
 	"pando/store"
 )
 

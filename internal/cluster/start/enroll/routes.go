@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 
 	"google.golang.org/grpc/status"
 )

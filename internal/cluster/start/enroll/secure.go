@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
+	"pando/internal/security/auth"
 	"pando/store"
 )
 

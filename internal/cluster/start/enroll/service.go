@@ -13,13 +13,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/auth"
-	"pando/internal/certs/ca"
-	"pando/internal/guard/access"
-	"pando/internal/history/audit"
-	"pando/internal/logs/seldom"
+	"pando/internal/logging/seldom"
 	"pando/internal/member/changes"
-	"pando/internal/peers/peer"
+	"pando/internal/monitoring/audit"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
+	"pando/internal/security/ca"
 	"pando/store"
 	"pando/tree"
 )

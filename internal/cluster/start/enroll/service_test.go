@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"pando/auth"
-	"pando/internal/certs/ca"
-	"pando/internal/guard/access"
 	"pando/internal/member"
 	"pando/internal/member/changes"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
+	"pando/internal/security/access"
+	"pando/internal/security/auth"
+	"pando/internal/security/ca"
 	"pando/test/harness/inprocess"
 )
 

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 
 	"pando/config"
-	"pando/fsys"
-	"pando/internal/certs/ca"
 	"pando/internal/host"
 	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
+	"pando/internal/security/ca"
 )
 
 const stateName = "state.json"

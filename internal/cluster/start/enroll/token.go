@@ -17,7 +17,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"pando/config"
-	"pando/internal/certs/ca"
+	"pando/internal/security/ca"
 )
 
 const secretSize = 20

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/certs/ca"
+	"pando/internal/security/ca"
 	"pando/store"
 )
 

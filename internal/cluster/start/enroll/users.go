@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/auth"
+	"pando/internal/security/auth"
 	"pando/store"
 )
 

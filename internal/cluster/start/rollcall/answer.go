@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pando/internal/member/address"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 const maxOwnURLs = 16 // in a greeting

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/internal/member/address"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/peers/admission"
-	"pando/internal/peers/peer"
+	"pando/internal/network/admission"
+	"pando/internal/network/peer"
 )
 
 // answers are the result of a roll call.

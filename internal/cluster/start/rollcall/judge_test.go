@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/peers/admission"
-	"pando/internal/peers/peer"
+	"pando/internal/network/admission"
+	"pando/internal/network/peer"
 )
 
 var self = peer.Identity{Cluster: 9, Member: 1, Mark: "A", Process: "p", Index: 5}

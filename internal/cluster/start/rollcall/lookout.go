@@ -14,9 +14,9 @@ import (
 
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/host/netaddr"
-	"pando/internal/logs/logmark"
-	"pando/internal/peers/peer"
+	"pando/internal/logging/logmark"
+	"pando/internal/network/netaddr"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 )
 

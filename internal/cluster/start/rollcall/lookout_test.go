@@ -8,10 +8,10 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/fsys"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/host/fsys"
 	"pando/internal/member/founding"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/test/harness/inprocess"
 )

@@ -5,13 +5,13 @@ import (
 	"net/http"
 	"testing"
 
-	"pando/fsys"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/host/fsys"
 	"pando/internal/member"
 	"pando/internal/member/changes"
 	"pando/internal/member/links"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/test/harness/inprocess"
 )

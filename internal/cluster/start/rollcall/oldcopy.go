@@ -3,7 +3,7 @@ package rollcall
 import (
 	"time"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // A machine may be reverted to an image from a time when its member was the only voter. That member

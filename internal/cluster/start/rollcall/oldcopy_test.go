@@ -7,11 +7,11 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/fsys"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/bootstrap"
+	"pando/internal/host/fsys"
 	"pando/internal/member/founding"
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 	"pando/test/harness/inprocess"
 	"pando/test/harness/need"
 )

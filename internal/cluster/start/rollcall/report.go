@@ -11,8 +11,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/logs/logmark"
-	"pando/internal/peers/peer"
+	"pando/internal/logging/logmark"
+	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/store"
 )

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/peers/admission"
-	"pando/internal/peers/peer"
+	"pando/internal/network/admission"
+	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/raft"
 )

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"pando/internal/conn/inbox"
+	"pando/internal/api/inbox"
 	"pando/internal/wait"
 )
 

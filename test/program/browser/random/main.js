@@ -11,7 +11,7 @@ const inPage = ['clock', 'line', 'member', 'screen', 'laws', 'settled', 'walker'
   .flatMap((file) => Object.entries(require(`./${file}.js`)))
   .map(([name, value]) => `const ${name} = ${typeof value === 'function' ? value : JSON.stringify(value)};`).join('\n');
 
-const modules = fs.readdirSync('../../../ui/page', { recursive: true, encoding: 'utf8' }).filter((name) => /^(?!vendor).*\.js$/.test(name));
+const modules = fs.readdirSync('../../../internal/api/ui/page', { recursive: true, encoding: 'utf8' }).filter((name) => /^(?!vendor).*\.js$/.test(name));
 
 /** @param {import('playwright-core').Browser} chrome @param {string[]} args */
 async function walkAll(chrome, [url, test, first, count]) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // heirOf returns the listed member that repairs have put in the place of an ID, or 0.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // Cluster is what a leader knows, after a linearizable read.

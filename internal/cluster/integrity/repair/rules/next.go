@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // Applicant is a member that is damaged or empty.

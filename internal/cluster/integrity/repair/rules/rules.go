@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 // Request is how a member asks to be replaced. What its files do not tell is zero.

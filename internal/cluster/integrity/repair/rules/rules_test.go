@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/peers/peer"
+	"pando/internal/network/peer"
 )
 
 func member(id uint64) peer.Member {

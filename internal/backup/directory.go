@@ -1,0 +1,47 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+
+	"pando/internal/member/verdict"
+	"pando/raft/recovery"
+	"pando/raft/wal"
+)
+
+// Directory is the data directory of a member, of Pando's or etcd's. A server may be running on it.
+type Directory struct {
+	DataDir  string
+	WALDir   string    // "": within DataDir
+	Warnings io.Writer // may be nil
+}
+
+// Copy does what `etcdctl backup --with-v3` does: the copy has both APIs, belongs to no cluster, and is
+// started with --force-new-cluster.
+func (d Directory) Copy(to Directory) error {
+	if to.WALDir != "" {
+		return errors.New("a copy contains its log: omit --backup-wal-dir, and move member/wal afterwards")
+	}
+	if err := d.refuseQuarantined(); err != nil {
+		return err
+	}
+	md := wal.Metadata{NodeID: rand.Uint64(), ClusterID: rand.Uint64()}
+	r := replay{from: d, scratch: filepath.Join(recovery.Staging(to.DataDir), "scratch")}
+	err := r.end(recovery.Copy(r.config(), to.DataDir, md))
+	if r.machine != nil { // it had the file open, which some file systems do not let Copy remove
+		err = errors.Join(err, os.RemoveAll(recovery.Staging(to.DataDir)))
+	}
+	return err
+}
+
+func (d Directory) refuseQuarantined() error {
+	found, err := verdict.Load(d.DataDir)
+	if err == nil && found.Own().Quarantined() {
+		err = fmt.Errorf("back up another member: the one in %s %s", d.DataDir, found.Own().Advice())
+	}
+	return err
+}

@@ -1,0 +1,321 @@
+package backup
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"pando/config"
+	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
+	"pando/internal/host/fsys"
+	"pando/internal/host/memory"
+	"pando/internal/v3db"
+	"pando/raft/recovery"
+	"pando/raft/wal"
+	"pando/snapshot"
+	"pando/store"
+)
+
+// Restore says what becomes of a backup.
+type Restore struct {
+	// File is a backup, which may be packed or a pipe; "-" for standard input; or the data directory of a
+	// stopped member.
+	File       string
+	FromWALDir string // where that member's log is, if its directory does not say
+	DataDir    string
+	WALDir     string // where the log is, if it is not within DataDir
+	// Name is this member's among Members, which are those of the new cluster.
+	Name    string
+	Members []config.Member
+	// Token goes into the IDs of the new cluster, and has to be the same for all members. The IDs
+	// differ from those of the backup's cluster with any token.
+	Token string
+	// Bump is how far all indexes jump ahead. The history is empty then: a client that waits for an index
+	// which the restored cluster has yet to reach is told to read again.
+	// The revision of the v3 API jumps as far, and earlier ones count as compacted.
+	Bump uint64
+	// BumpByDefault sets Bump to DefaultBump, unless File is from `etcdctl snapshot save`. Such a file
+	// keeps its revision, as with etcd's tools, so that hashes can be compared after a move.
+	BumpByDefault bool
+	// BumpRevision is how far the revision alone jumps, in place of Bump. As in etcdutl it goes together
+	// with MarkCompacted, by which the user confirms that earlier revisions cannot be read any more.
+	BumpRevision  uint64
+	MarkCompacted bool
+	// SkipHashCheck takes a bare database in place of a file of `etcdctl snapshot save`, and a
+	// database whose own checksums are wrong.
+	SkipHashCheck bool
+	Warnings      io.Writer // may be nil
+}
+
+// source is a verified backup, apart from its v2 half.
+type source struct {
+	meta snapshot.Meta
+	// database writes the v3 half to a file, durably except for its name. It is nil if there is none.
+	database func(file string) error
+}
+
+// DefaultBump is more than most clusters write between two backups. It still leaves room for twenty
+// restores within the 32 bits in which old clients keep an index.
+const DefaultBump = 100_000_000
+
+// defaultToken is the default of the server's --initial-cluster-token.
+const defaultToken = "etcd-cluster"
+
+// historySize is that of the image; the server makes it what its flags say.
+const historySize = config.MinEventHistory
+
+// Pending finds a backup in a data directory that becomes a member with the flags of the first start.
+func Pending(dataDir string) (file string, there bool) {
+	file = filepath.Join(dataDir, datadir.PendingBackup)
+	_, err := os.Stat(file)
+	return file, err == nil
+}
+
+// Prepare checks what a command line has set, and makes Members of the values of --initial-cluster
+// and --initial-advertise-peer-urls. The URLs are enough for a cluster of one.
+func (r *Restore) Prepare(cluster, peerURLs string) (err error) {
+	if r.MarkCompacted && r.BumpRevision+r.Bump == 0 || r.BumpRevision > 0 && !r.MarkCompacted {
+		return errors.New("--bump-revision N and --mark-compacted go together: the revision jumps by N, and earlier ones cannot be read")
+	}
+	if cluster == "" {
+		for _, url := range config.SplitList(peerURLs) {
+			cluster += r.Name + "=" + url + ","
+		}
+	}
+	r.Members, err = config.ParseCluster(cluster)
+	return err
+}
+
+// Run writes the data directory, durably. Without Members, the member comes into being with the first start.
+func (r *Restore) Run() error {
+	write := func(to io.Writer) error { return unpack(to, r.File) }
+	scratch := filepath.Join(r.DataDir, datadir.Restoring) // on the disk that has room for the data
+	from, isDir := r.directory()
+	switch {
+	case isDir:
+		write = func(to io.Writer) error { return from.writeBackup(to, filepath.Join(scratch, "replay")) }
+	case r.FromWALDir != "":
+		return fmt.Errorf("--from-wal-dir goes with a data directory, and %s is none", r.File)
+	case !isStream(r.File):
+		return r.restore(r.File)
+	}
+	if err := recovery.CheckAbsent(fsys.OS, r.DataDir); err != nil {
+		return err
+	}
+	if _, missing := os.Stat(r.DataDir); missing != nil {
+		defer os.Remove(r.DataDir) // if it is still empty
+	}
+	if err := errors.Join(os.RemoveAll(scratch), MakeDirDurably(scratch)); err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	return withCopy(scratch, func(to io.Writer) error { return r.about(write(to)) }, r.restore)
+}
+
+// directory returns the data directory that File names, also by its directory member.
+func (r *Restore) directory() (Directory, bool) {
+	d := Directory{DataDir: filepath.Clean(r.File), WALDir: r.FromWALDir, Warnings: r.Warnings}
+	if _, missing := os.Stat(datadir.InMember(r.File)); missing != nil && filepath.Base(d.DataDir) == datadir.Member {
+		d.DataDir = filepath.Dir(d.DataDir)
+	}
+	info, err := os.Stat(r.File)
+	return d, r.File != standardInput && err == nil && info.IsDir()
+}
+
+// about puts the name of the source before an error.
+func (r *Restore) about(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case r.File == standardInput:
+		return fmt.Errorf("standard input: %w", err)
+	}
+	return fmt.Errorf("%s: %w", r.File, err)
+}
+
+// restore is Run for a regular, unpacked file.
+func (r *Restore) restore(file string) error {
+	s := store.New(store.Options{HistorySize: historySize, HistoryBytes: memory.OfProcess().Events()})
+	found, err := r.read(file, s)
+	if err != nil {
+		return r.about(err)
+	}
+	raised := r.BumpByDefault && !isEtcdSnapshot(file)
+	if raised {
+		r.Bump = DefaultBump
+	}
+	var v3Users bool
+	found.database = noteUsers(r.bumped(s, found), &v3Users)
+	if len(r.Members) == 0 {
+		err = r.wait(s, found)
+	} else {
+		err = r.create(s, found)
+	}
+	if err != nil {
+		return err
+	}
+	if raised && r.Warnings != nil {
+		fmt.Fprintf(r.Warnings, "the index has jumped ahead by %d, so that clients read their keys again\n", r.Bump)
+	}
+	r.warnOfAccess(s.View(), v3Users)
+	return r.markSelfManaged(s.View())
+}
+
+// create writes the member.
+func (r *Restore) create(s *store.Store, found source) error {
+	m := found.meta
+	// The term and the index go back, so clients must see another cluster ID. Members that were restored
+	// from different states must not form one cluster. A single member has nobody to agree with, and
+	// gets new IDs each time.
+	s.Publish(m.Index, m.Term)
+	token := cmp.Or(r.Token, defaultToken) + fmt.Sprintf("restored-%d-%d-%d", m.Term, m.Index, s.View().Index+r.Bump)
+	if len(r.Members) == 1 {
+		token += rand.Text()
+	}
+	m.Voters, m.Learners = nil, nil
+	md := wal.Metadata{}
+	var changes []store.MemberChange
+	for _, one := range r.Members {
+		id := config.MemberID(one.PeerURLs, token)
+		if one.Name == r.Name {
+			md.NodeID = id
+		}
+		m.Voters = append(m.Voters, id)
+		changes = append(changes, store.MemberChange{Kind: store.AddMember, ID: id, Context: config.MemberContext(id, one.Name, one.PeerURLs)})
+	}
+	if md.NodeID == 0 {
+		return fmt.Errorf("there is no member %q in --initial-cluster", r.Name)
+	}
+	if err := s.ReplaceMembers(changes); err != nil {
+		return err
+	}
+	md.ClusterID = config.ClusterID(m.Voters)
+	return recovery.Create(recovery.Config{FS: fsys.OS, DataDir: r.DataDir, WALDir: r.WALDir}, md, m, r.image(s, m), found.database)
+}
+
+// bumped returns what writes the database with its new revision. If a revision is asked for and the
+// backup is older than the first v3 write, it opens the v3 API in s.
+func (r *Restore) bumped(s *store.Store, found source) func(file string) error {
+	extract, m := found.database, found.meta
+	if extract == nil && r.BumpRevision > 0 {
+		s.Publish(m.Index, m.Term)
+		s.Apply(m.Index, m.Term, opensV3(s.View().ClusterVersion()))
+		extract = func(file string) error { return v3db.CreateEmpty(file, m.Index, m.Term) }
+	}
+	by := cmp.Or(r.BumpRevision, r.Bump)
+	if extract == nil || by == 0 {
+		return extract
+	}
+	return func(file string) error {
+		if err := extract(file); err != nil {
+			return err
+		}
+		return v3db.BumpRevision(file, by)
+	}
+}
+
+// image is the state that the member begins with.
+func (r *Restore) image(s *store.Store, m snapshot.Meta) *store.Image {
+	s.Publish(m.Index, m.Term)
+	image := s.Image()
+	if r.Bump > 0 {
+		image.Bump(r.Bump)
+	}
+	return image
+}
+
+// wait puts the backup where the first start finds it.
+func (r *Restore) wait(s *store.Store, found source) error {
+	if err := recovery.CheckAbsent(fsys.OS, r.DataDir); err != nil {
+		return err
+	}
+	if err := MakeDirDurably(r.DataDir); err != nil {
+		return err
+	}
+	stream, err := snapshot.NewStream(found.meta, r.image(s, found.meta))
+	if err != nil {
+		return err
+	}
+	write := func(database snapshot.Database) error {
+		name := filepath.Join(r.DataDir, datadir.PendingBackup)
+		return durable.Replace(fsys.OS, name, name+datadir.StagingSuffix, 0o600, func(w fsys.File) error {
+			_, err := (&snapshot.Whole{Stream: stream, Database: database}).WriteTo(w)
+			return err
+		})
+	}
+	if found.database == nil {
+		return write(nil)
+	}
+	staging := recovery.Staging(r.DataDir)
+	if err := os.Mkdir(staging, 0o700); err != nil {
+		return err
+	}
+	defer os.RemoveAll(staging)
+	database := filepath.Join(staging, datadir.Database)
+	if err := found.database(database); err != nil {
+		return err
+	}
+	return withFile(database, func(file *os.File, size int64) error { return write(sizedFile{file, size}) })
+}
+
+type sizedFile struct {
+	*os.File
+	size int64
+}
+
+// Size implements snapshot.Database.
+func (f sizedFile) Size() int64 { return f.size }
+
+// read verifies the backup and loads its v2 half.
+func (r *Restore) read(name string, s *store.Store) (src source, err error) {
+	if isEtcdSnapshot(name) {
+		return r.readEtcds(name, s)
+	}
+	err = withFile(name, func(file *os.File, size int64) error {
+		var install func()
+		found, err := snapshot.Verify(file, size, func(payload io.Reader) (err error) {
+			install, err = s.Prepare(payload)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		install()
+		src.meta = found.Meta
+		if found.Database > 0 {
+			src.database = func(to string) error { return r.extractDatabase(name, to) }
+		}
+		return nil
+	})
+	return src, err
+}
+
+// extractDatabase writes and verifies the database of a backup. It is durable but for its name.
+func (r *Restore) extractDatabase(name, to string) error {
+	if err := snapshot.ExtractDatabase(fsys.OS, name, to); err != nil {
+		return err
+	}
+	_, err := v3db.IndexOf(to)
+	if r.SkipHashCheck && errors.Is(err, v3db.ErrChecksum) {
+		return v3db.Reseal(to)
+	}
+	return err
+}
+
+func withFile(name string, read func(file *os.File, size int64) error) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	return read(file, info.Size())
+}

@@ -1,0 +1,208 @@
+package bench
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"pando/config"
+	"pando/config/duration"
+	"pando/config/flaghelp"
+	"pando/internal/cli/flags"
+)
+
+const usage = `Usage: pando bench WORKLOAD [flags]
+
+Puts load on any server of etcd's v2 or v3 API and measures latency, throughput
+and, of a server on this machine, CPU per request and memory. Ctrl-C ends a run
+early.
+
+Workloads:
+%s
+Workloads with --v3:
+%s
+Flags:
+`
+
+// Options say what load to make. Parse fills them in; Run trusts them.
+type Options struct {
+	Workload    string
+	Endpoints   []string       // URLs, http[s]://host[:port] each
+	Authorities *x509.CertPool // who may have signed the certificates of https endpoints; nil is the system's
+	Username    string         // name:password, or "" for none
+	Clients     int            // requests in flight at once
+	Connections int            // TCP connections the clients share
+	Rate        float64        // requests per second in all; 0 is as fast as it goes
+	Duration    time.Duration  // no request starts later; 0 is no limit
+	Count       int64          // requests in all; 0 is no limit
+	Keys        int            // size of the key space
+	Prefix      string         // directory of all keys, with a leading slash and no trailing one
+	Prepared    bool           // the keys are there already
+	ValueSize   int            // bytes
+	Watchers    int
+	Reads       int    // percent of the mixed workload
+	Seed        uint64 // of the choice of keys
+	PIDs        []int  // the servers' processes; empty: those that listen on the endpoints
+	JSON        bool   // print the Result as JSON
+
+	V3           bool              // the v3 API is measured, by gRPC
+	Certificates []tls.Certificate // that the clients show to https endpoints
+}
+
+// Parse reads the arguments behind `pando bench`. The error is flag.ErrHelp if help was
+// asked for, which is then on out; any other says in one line what is wrong.
+func Parse(args []string, out io.Writer) (*Options, error) {
+	o := &Options{}
+	f := flags.New("pando bench")
+	endpoints := f.String("endpoints", "http://127.0.0.1:2379",
+		"`URLs` of servers, separated by commas. The connections are spread over them. "+
+			"Default: the member on this machine, or http://127.0.0.1:2379.")
+	f.IntVar(&o.Clients, "clients", 1, "`Number` of requests in flight at once.")
+	f.IntVar(&o.Connections, "connections", 0,
+		"`Number` of TCP connections. Default: one per client, or with --v3 one per eight.")
+	f.Float64Var(&o.Rate, "rate", 0,
+		"`Requests` per second in all. Latency counts from when each was due. 0: no limit.")
+	duration.Var(f.FlagSet, &o.Duration, "duration", 10*time.Second,
+		"`Duration` of the run. With fill or --count, it applies only if it is given.")
+	f.Int64Var(&o.Count, "count", 0, "Stop after this many `requests`, or writes in watch-one.")
+	f.IntVar(&o.Keys, "keys", 1000, "`Number` of different keys.")
+	f.StringVar(&o.Prefix, "prefix", "/bench", "`Directory` of all keys. It is not deleted afterwards.")
+	f.BoolVar(&o.Prepared, "prepared", false, "Use the keys of a run with the same --keys and --prefix.")
+	f.IntVar(&o.ValueSize, "value-size", 100, "`Bytes` of each value.")
+	f.IntVar(&o.Watchers, "watchers", 100,
+		"`Number` of watchers. Each has its own connection, or with --v3 its own stream.")
+	f.IntVar(&o.Reads, "reads", 90, "`Percent` of reads in the workload mixed.")
+	f.Uint64Var(&o.Seed, "seed", 1, "`Seed` of the random choice of keys.")
+	caFile := f.String("ca-file", "", "PEM `file` with the servers' CAs. Default: the system's.")
+	certFile := f.String("cert-file", "", "PEM `file` with the certificate that the clients show.")
+	keyFile := f.String("key-file", "", "PEM `file` with that certificate's key.")
+	f.BoolVar(&o.V3, "v3", false, "Measure the v3 API.")
+	f.StringVar(&o.Username, "username", "", "`NAME:PASSWORD` that each request carries.")
+	pids := f.String("pid", "",
+		"Process `IDs` of the servers, separated by commas. Default: those at local endpoints.")
+	f.BoolVar(&o.JSON, "json", false, "Print one JSON object instead of text.")
+	err := f.Parse(args)
+	if err == nil && f.NArg() > 0 {
+		o.Workload = f.Arg(0)
+		err = f.Parse(f.Args()[1:])
+	}
+	if len(args) == 0 || errors.Is(err, flag.ErrHelp) {
+		fmt.Fprintf(out, usage, aboutWorkloads(workloads), aboutWorkloads(workloadsV3))
+		fmt.Fprint(out, flaghelp.Entries(f.FlagSet))
+		return nil, flag.ErrHelp
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := o.checkLine(f); err != nil {
+		return nil, err
+	}
+	if !f.Has("duration") && (o.Count > 0 || o.Workload == "fill") {
+		o.Duration = 0
+	}
+	if o.Connections == 0 && !f.Has("connections") {
+		if o.Connections = o.Clients; o.V3 {
+			o.Connections = (o.Clients + clientsPerConn - 1) / clientsPerConn
+		}
+	}
+	o.Endpoints = config.SplitList(*endpoints)
+	if o.Authorities, err = authorities(*caFile); err != nil {
+		return nil, err
+	}
+	if o.Certificates, err = certificates(*certFile, *keyFile); err != nil {
+		return nil, err
+	}
+	if o.PIDs, err = numbers(*pids); err != nil {
+		return nil, err
+	}
+	return o, o.check()
+}
+
+// checkLine refuses the words and flags that would have no effect on the run.
+func (o *Options) checkLine(f *flags.Set) error {
+	w, known := o.workloads()[o.Workload]
+	switch {
+	case f.NArg() > 0:
+		return fmt.Errorf("%q is neither a flag nor its value", f.Arg(0))
+	case !known: // check explains that
+	case f.Has("reads") && o.Workload != "mixed":
+		return errors.New("--reads is only for the workload mixed")
+	case f.Has("watchers") && !w.watches:
+		return errors.New("--watchers is only for the workloads watch-one and watch-each")
+	}
+	return f.Check("ca-file", "cert-file", "key-file", "username", "pid")
+}
+
+// check says which option makes no sense.
+func (o *Options) check() error {
+	if len(o.Endpoints) == 0 {
+		return noEndpoint("")
+	}
+	for _, e := range o.Endpoints {
+		if _, _, err := address(e); err != nil {
+			return err
+		}
+	}
+	w, known := o.workloads()[o.Workload]
+	switch {
+	case o.Workload == "":
+		return errors.New("which workload? See pando bench --help")
+	case !known && workloadsV3[o.Workload].step != nil:
+		return fmt.Errorf("%q is a workload of the v3 API; add --v3", o.Workload)
+	case !known && workloads[o.Workload].step != nil:
+		return fmt.Errorf("%q is a workload of the v2 API; omit --v3", o.Workload)
+	case !known:
+		return fmt.Errorf("%q is not a workload; see pando bench --help", o.Workload)
+	case o.Username != "" && !strings.Contains(o.Username, ":"):
+		return fmt.Errorf("--username %s: want name:password", o.Username)
+	case !(o.Rate >= 0 && o.Rate <= 1e7): // nor not a number
+		return fmt.Errorf("--rate %v: want 0 to 10000000", o.Rate)
+	case o.Duration < 0:
+		return fmt.Errorf("--duration %v: want a positive time, or 0 for no limit", o.Duration)
+	case o.Count < 0:
+		return fmt.Errorf("--count %d: want a positive number, or 0 for no limit", o.Count)
+	case !strings.HasPrefix(o.Prefix, "/") || strings.HasSuffix(o.Prefix, "/") || url.PathEscape(o.Prefix) != strings.ReplaceAll(o.Prefix, "/", "%2F"):
+		return fmt.Errorf("--prefix %q: want a directory like /bench", o.Prefix)
+	case w.owned && o.Keys < o.Clients:
+		return fmt.Errorf("--keys %d: %s wants at least as many as clients (%d), which have keys of their own", o.Keys, o.Workload, o.Clients)
+	}
+	for _, r := range []struct {
+		flag            string
+		is, least, most int
+	}{
+		{"clients", o.Clients, 1, 100_000},
+		{"connections", o.Connections, 1, 100_000},
+		{"keys", o.Keys, 1, 100_000_000},
+		{"value-size", o.ValueSize, 0, 1 << 20},
+		{"watchers", o.Watchers, 1, 1_000_000},
+		{"reads", o.Reads, 0, 100},
+	} {
+		if r.is < r.least || r.is > r.most {
+			return fmt.Errorf("--%s %d: want %d to %d", r.flag, r.is, r.least, r.most)
+		}
+	}
+	return nil
+}
+
+// numbers are the process ids in a list; none in "".
+func numbers(list string) ([]int, error) {
+	var all []int
+	for s := range strings.SplitSeq(list, ",") {
+		if list == "" {
+			break
+		}
+		n, err := strconv.Atoi(s)
+		if err != nil || n <= 0 {
+			return nil, fmt.Errorf("--pid %s: want the number of a process", s)
+		}
+		all = append(all, n)
+	}
+	return all, nil
+}

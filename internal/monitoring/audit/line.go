@@ -1,0 +1,90 @@
+package audit
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"time"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"pando/internal/security/traffic"
+)
+
+// Line is a record as people and collectors get it. docs/reference/history.md explains its fields.
+// client.Record mirrors it, because that library imports nothing of the server.
+type Line struct {
+	Time    time.Time `json:"time"`
+	API     string    `json:"api"`
+	Action  string    `json:"action"`
+	Key     string    `json:"key"`
+	Index   uint64    `json:"index"`
+	User    string    `json:"user"`
+	Address string    `json:"address"`
+	Member  string    `json:"member"`
+
+	Request       string `json:"request,omitempty"` // that was refused
+	Recursive     bool   `json:"recursive,omitempty"`
+	RangeEnd      string `json:"rangeEnd,omitempty"`
+	Count         uint64 `json:"count,omitempty"`
+	Detail        string `json:"detail,omitempty"`
+	ForwardedFor  string `json:"forwardedFor,omitempty"`
+	UnknownClient bool   `json:"unknownClient,omitempty"`
+	Truncated     bool   `json:"truncated,omitempty"`
+	// Key64 and RangeEnd64 have the exact bytes of what is not UTF-8.
+	Key64      []byte `json:"key64,omitempty"`
+	RangeEnd64 []byte `json:"rangeEnd64,omitempty"`
+}
+
+// Refused is the action of a Line about a request that was not allowed.
+const Refused = "refused"
+
+// line is the record of a request that a member has taken.
+func (r *Record) line(member string) Line {
+	l := Line{
+		Time: time.Unix(0, r.Time).UTC(), API: traffic.V2, Action: r.Action, Key: r.Key, Index: r.Index,
+		User: r.User, Address: r.Address, Member: member,
+		Recursive: r.is(Subtree) && r.is(KeyV2), RangeEnd: r.End, Count: r.Count, Detail: r.Detail, ForwardedFor: r.ForwardedFor,
+		UnknownClient: !r.is(Known | OfMember), Truncated: r.is(truncated),
+		Key64: unlessText(r.Key), RangeEnd64: unlessText(r.End),
+	}
+	if r.is(ThroughV3) {
+		l.API = traffic.V3
+	}
+	if r.is(Refusal) {
+		l.Action, l.Request = Refused, r.Action
+	}
+	return l
+}
+
+func unlessText(key string) []byte {
+	if utf8.ValidString(key) {
+		return nil
+	}
+	return []byte(key)
+}
+
+// AppendJSON appends a value, such as a Line, in JSON that is safe to show. Beyond what JSON demands,
+// it escapes markup and all characters that a terminal would not print.
+func AppendJSON(b []byte, value any) []byte {
+	text, _ := json.Marshal(value) // callers pass strings, numbers and times
+	for _, c := range string(text) {
+		if unicode.IsPrint(c) {
+			b = utf8.AppendRune(b, c)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, c) {
+			b = fmt.Appendf(b, `\u%04x`, unit)
+		}
+	}
+	return b
+}
+
+// nameOf is what a Line calls a member.
+func nameOf(name string, id uint64) string {
+	if name != "" {
+		return name
+	}
+	return strconv.FormatUint(id, 16)
+}
