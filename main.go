@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"pando/docs"
-	"pando/internal/cli/command"
+	"pando/internal/cli"
 	"pando/internal/cli/process"
 )
 
@@ -18,5 +18,5 @@ var changelog string
 func main() {
 	docs.Changelog = changelog
 	process.UseZone()
-	os.Exit(command.Main(os.Args))
+	os.Exit(cli.Main(os.Args))
 }

@@ -1,5 +1,5 @@
 // Package exit has the client's exit statuses, and the errors that carry them. It prints nothing and
-// never ends the process: a command returns its error, and package ctl does both.
+// never ends the process: a command returns its error, and package clientcmd does both.
 package exit
 
 import (

@@ -1,4 +1,4 @@
-// Package clitest runs the commands of the client as processes, for the tests of ctl and internal/cli.
+// Package clitest runs the commands of the client as processes, for the tests in internal/cli.
 package clitest
 
 import (

@@ -4,7 +4,7 @@
 // --force. A word counts as used if it appears in a request, in the output or in a change.
 //
 // The commands come from the client's table, and their flags from their help, so a new command is
-// covered by itself. The commands of package command are not covered.
+// covered by itself. The commands of package cli are not covered.
 //
 // One seed makes two of the five slips in each command. PANDO_TEST_STATUS_TIME, a Go duration, goes on
 // with the following seeds.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cli/ctl"
+	"pando/internal/cli/clientcmd"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/seeds"
@@ -76,7 +76,7 @@ type command struct {
 var helpEntry = regexp.MustCompile(`(?m)^  (?:-\w, )?(--[\w-]+)(?: <(.+)>)?`)
 
 func writers(t *testing.T) (all []command) {
-	ctl.Commands(func(name, words, _ string) {
+	clientcmd.Commands(func(name, words, _ string) {
 		if slices.Contains(clitest.ReadOnly, name) || name == "exec-watch" { // which never ends
 			return
 		}

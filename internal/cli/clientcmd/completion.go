@@ -1,0 +1,228 @@
+package clientcmd
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"pando/client"
+	"pando/config"
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/session"
+	"pando/internal/cli/tasks"
+	"pando/internal/network/endpoint/v2key"
+)
+
+// completions are what shells load. Each asks the program itself for the words that may come next.
+var completions = map[string]string{
+	"bash": `_NAME() {
+	local word
+	COMPREPLY=()
+	while IFS= read -r word; do
+		COMPREPLY+=("$word")
+	done < <(NAME complete --bash -- "${COMP_LINE:0:COMP_POINT}" "$2" 2>/dev/null)
+	[[ ${COMPREPLY[0]} == */ ]] && compopt -o nospace 2>/dev/null # bash 3.2 lacks compopt
+}
+complete -o default -F _NAME NAME
+`,
+	"zsh": `#compdef NAME
+_NAME() {
+	local -a found
+	found=("${(@f)$(NAME complete -- "${(@)words[2,CURRENT]}" 2>/dev/null)}")
+	[[ -n $found ]] || { _files; return }
+	compadd -S '' -- ${(M)found:#*/}
+	compadd -- ${found:#*/}
+}
+if [[ $funcstack[1] == _NAME ]]; then _NAME "$@"; else compdef _NAME NAME; fi
+`,
+	"fish": `function __NAME_complete
+	set -l last (commandline -ct)
+	set -l found (NAME complete -- (commandline -opc)[2..] "$last" 2>/dev/null)
+	set -q found[1]; and printf '%s\n' $found; or __fish_complete_path "$last"
+end
+complete -c NAME -f -a '(__NAME_complete)'
+`,
+}
+
+func completion(_ context.Context, s *session.Session, words []string) error {
+	script := ""
+	if len(words) == 1 {
+		script = completions[words[0]]
+	}
+	if script == "" {
+		return exit.Usage("Error:  the name of a shell is required: bash, zsh or fish")
+	}
+	fmt.Fprint(s.Out, strings.ReplaceAll(script, "NAME", s.Program()))
+	return nil
+}
+
+// completePatience is how long a shell waits for the names of keys.
+const completePatience = time.Second
+
+// complete prints what the last word may become, a line each.
+func complete(f *flags.Set) session.Action {
+	bash := f.Bool("bash", false, "the words are a command line, and the end of it that bash replaces")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		var found []string
+		switch {
+		case !*bash:
+			found = candidates(ctx, s, words)
+		case len(words) == 2:
+			found = bashCandidates(ctx, s, words[0], words[1])
+		}
+		for _, word := range found {
+			fmt.Fprintln(s.Out, word)
+		}
+		return nil
+	}
+}
+
+// bashCandidates returns the quoted texts that may replace the end of a command line.
+func bashCandidates(ctx context.Context, s *session.Session, line, end string) (texts []string) {
+	kept, ok := strings.CutSuffix(line, end)
+	if !ok {
+		return nil
+	}
+	beginning := splitBash(kept)
+	for _, word := range candidates(ctx, s, splitBash(line).words[1:]) {
+		if text, ok := beginning.ending(word); ok {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+// candidates returns what the last word may become.
+func candidates(ctx context.Context, s *session.Session, words []string) (found []string) {
+	if len(words) == 0 {
+		return nil
+	}
+	before, last := words[:len(words)-1], words[len(words)-1]
+	global := s.DefineFlags() // those of the line that is completed
+	cmd := (*command)(nil)
+	if global.Parse(before) == nil {
+		cmd = find(global.Args())
+	}
+	for _, word := range before {
+		if strings.HasPrefix(word, "-") {
+			s.Given[flags.Name(word)] = true
+		}
+	}
+	s.V3 = s.V3 || slices.Contains(before, "--v3")
+	switch isFlag := strings.HasPrefix(last, "-"); {
+	case isFlag && !s.Etcdctl && mayStartServer(before):
+		found = config.FlagNames()
+		if global.NArg() == 0 { // a command of the client may still follow
+			found = slices.Compact(slices.Sorted(slices.Values(append(found, flagNames(s.Console, nil)...))))
+		}
+	case global.NArg() > 0 && !isCommand(global.Args()) && !s.Etcdctl: // it has other flags than the client
+	case isFlag:
+		found = flagNames(s.Console, cmd)
+	case cmd == nil:
+		found = commandWords(s.Console, global.Args())
+	case cmd.takesKey():
+		_, _ = flagsOf(cmd, global).ParseWords(global.Args(), 0) // --endpoints may follow the command
+		ctx, cancel := context.WithTimeout(ctx, completePatience)
+		defer cancel()
+		found = slices.DeleteFunc(keysBelow(ctx, s, last), misleads)
+	}
+	return slices.DeleteFunc(found, func(word string) bool { return !strings.HasPrefix(word, last) })
+}
+
+// mayStartServer reports whether a command line that begins with these words can be the server's.
+func mayStartServer(words []string) bool {
+	if len(words) == 0 || words[0] == "serve" {
+		return true
+	}
+	return strings.HasPrefix(words[0], "-") && config.IsFlag(flags.Name(words[0])) && !Wants(words)
+}
+
+// misleads reports whether a key would be read as a flag or as several keys, or would control the
+// terminal. Any client may have chosen its name.
+func misleads(key string) bool {
+	return strings.HasPrefix(key, "-") || !utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl)
+}
+
+// takesKey reports whether the first word behind the command is a key.
+func (c *command) takesKey() bool {
+	return slices.ContainsFunc([]string{"KEY", "[KEY", "DIR", "[DIR", "FROM"}, func(word string) bool {
+		return strings.HasPrefix(c.words, word)
+	})
+}
+
+func flagNames(con *console.Console, cmd *command) []string {
+	var names []string
+	flagsOf(cmd, session.GlobalFlags()).VisitAll(func(fl *flag.Flag) {
+		if offers(con, cmd, fl) {
+			names = append(names, "--"+fl.Name)
+		}
+	})
+	return names
+}
+
+// commandWords are the first words of commands or, behind `member` and the like, the second ones.
+func commandWords(con *console.Console, before []string) []string {
+	var words []string
+	for _, name := range Names() {
+		first, second, _ := strings.Cut(name, " ")
+		switch {
+		case len(before) == 0:
+			words = append(words, first)
+		case len(before) == 1 && before[0] == first && second != "" && !lacks(con, name):
+			words = append(words, second)
+		}
+	}
+	if len(before) == 0 && !con.Etcdctl {
+		isListed := func(word string) bool { return slices.Contains(words, word) }
+		words = append(words, slices.DeleteFunc(tasks.Words(), isListed)...)
+	}
+	return words
+}
+
+// maxCompletions is how many keys a shell is offered.
+const maxCompletions = 10_000
+
+// keysBelow lists the directory that a half-written key is in.
+func keysBelow(ctx context.Context, s *session.Session, begun string) (keys []string) {
+	typedDir := begun[:strings.LastIndex(begun, "/")+1]
+	dir := v2key.Clean(typedDir)
+	o := keyspace.ReadOptions{GetOptions: client.GetOptions{Sorted: true}, NoValues: true}
+	if s.V3 {
+		dir = cmp.Or(typedDir, keyspace.Root)
+		o.First, o.Last = begun, begun+"\xff"
+	}
+	c, err := s.NewClient()
+	if err != nil {
+		return nil
+	}
+	_ = s.WithSpaceOf(ctx, c, false, session.Target{}, func(space keyspace.Space) error { // a shell has no place for errors
+		l, err := space.Read(ctx, dir, o)
+		if err != nil {
+			return err
+		}
+		for e, err := range l.Below {
+			if err != nil || s.V3 && len(keys) == maxCompletions {
+				return err
+			}
+			key := s.FormatKey(e.Key)
+			if e.Dir {
+				key += "/"
+			}
+			if !s.V3 && !strings.HasPrefix(begun, "/") {
+				key = strings.TrimPrefix(key, "/")
+			}
+			keys = append(keys, key)
+		}
+		return nil
+	})
+	return keys
+}

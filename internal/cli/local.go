@@ -1,0 +1,272 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"pando/config"
+	"pando/config/flaghelp"
+	"pando/internal/cli/flags"
+	"pando/internal/host/system"
+	"pando/internal/network/endpoint"
+	"pando/internal/wait"
+)
+
+// localUsage is what `pando local --help` says.
+const localUsage = `Usage: pando local [flags] [-- flags of the members]
+
+Runs a cluster on this machine, each member a process of its own, until Ctrl-C.
+The data stays in the directory and is used again by the next start. Members log warnings only; for more, put
+-- --log-level info after the other flags.
+
+`
+
+// localCluster is `pando local`: the cluster that everybody tries first.
+type localCluster struct {
+	dir            string
+	clients, peers []string // host:port of each member
+	extra          []string // flags that every member gets
+	out            io.Writer
+}
+
+// runLocal is the sub-command. It returns the exit code.
+func runLocal(p *program, args []string) int {
+	c := localCluster{out: p.out}
+	f := flags.New("pando local")
+	dir := f.String("dir", "local.pando", "`Directory` for the members' data.")
+	clients := f.String("clients", "127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379", "Client `addresses`, one for each member.")
+	peers := f.String("peers", "127.0.0.1:2380,127.0.0.1:22380,127.0.0.1:32380", "Peer `addresses`, one for each member.")
+	extra, err := parseLocal(f, args)
+	switch {
+	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprint(p.out, localUsage, flaghelp.Entries(f.FlagSet))
+		return 0
+	case err != nil:
+		return p.fail("local", badFlag, err)
+	}
+	c.dir, c.extra = *dir, extra
+	var clientsErr, peersErr error
+	c.clients, clientsErr = addresses("--clients", *clients)
+	c.peers, peersErr = addresses("--peers", *peers)
+	err = errors.Join(clientsErr, peersErr)
+	if err == nil && len(c.clients) != len(c.peers) {
+		err = fmt.Errorf("%d client addresses but %d peer addresses", len(c.clients), len(c.peers))
+	}
+	if err != nil {
+		fmt.Fprintln(p.errOut, "pando local:", err)
+		return 1
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	defer stop()
+	if err := c.run(ctx); err != nil {
+		fmt.Fprintln(p.errOut, "pando local:", err)
+		return 1
+	}
+	return 0
+}
+
+// parseLocal reads the command's own flags, and returns the flags of the members.
+func parseLocal(f *flags.Set, args []string) ([]string, error) {
+	extra, err := f.ParseWords(args, 0)
+	if err != nil {
+		return nil, err
+	}
+	if len(extra) > 0 && f.Dashes != 0 {
+		return nil, errors.New("it takes no arguments, and the flags of the members follow --")
+	}
+	return extra, f.Check()
+}
+
+// addresses reads a list of host:port. URLs are understood, because every other flag takes those.
+func addresses(flag, list string) ([]string, error) {
+	all := config.SplitList(list)
+	for i, text := range all {
+		address := strings.TrimSuffix(strings.TrimPrefix(text, "http://"), "/")
+		host, port, err := net.SplitHostPort(address)
+		if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 || strings.Contains(host, "/") {
+			return nil, fmt.Errorf("%s: %q is not an address like 127.0.0.1:2379", flag, text)
+		}
+		host = cmp.Or(host, "127.0.0.1")
+		all[i] = net.JoinHostPort(host, port)
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%s: want addresses like 127.0.0.1:2379,127.0.0.1:22379", flag)
+	}
+	return all, nil
+}
+
+func (c *localCluster) name(i int) string { return fmt.Sprintf("node%d", i+1) }
+
+// run starts the members and waits until ctx ends or one of them does; then it
+// stops the others.
+func (c *localCluster) run(ctx context.Context) error {
+	if err := c.checkPorts(); err != nil {
+		return err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ended := make([]error, len(c.clients))
+	var split error
+	out := log.New(c.out, "", 0) // keeps the members' lines apart
+	var members sync.WaitGroup
+	for i := range c.clients {
+		members.Go(func() {
+			defer cancel() // a cluster of fewer is not what was asked for
+			if err := c.member(ctx, self, i, out); err != nil && ctx.Err() == nil {
+				ended[i] = fmt.Errorf("%s: %w", c.name(i), err)
+			}
+		})
+	}
+	members.Go(func() {
+		split = c.announce(ctx, out)
+		if split != nil {
+			cancel()
+		}
+	})
+	members.Wait()
+	return errors.Join(append(ended, split)...)
+}
+
+// checkPorts refuses addresses that are taken. Another cluster there would answer for this one, and
+// its members would have the same IDs.
+func (c *localCluster) checkPorts() error {
+	for _, address := range slices.Concat(c.clients, c.peers) {
+		l, err := net.Listen("tcp", address)
+		if errors.Is(err, syscall.EADDRINUSE) {
+			return fmt.Errorf("%s is in use: stop the server there, or give other --clients and --peers", address)
+		}
+		if err != nil {
+			return err
+		}
+		defer l.Close()
+	}
+	return nil
+}
+
+// announce waits until all members serve, and says where to connect and what to try.
+func (c *localCluster) announce(ctx context.Context, out *log.Logger) error {
+	for i, client := range c.clients {
+		for fetch(ctx, "http://"+client+"/health").Code != http.StatusOK {
+			if !wait.Sleep(ctx, 50*time.Millisecond) {
+				return nil
+			}
+		}
+		if err := c.checkSize(ctx, i); err != nil {
+			return err
+		}
+	}
+	out.Printf("the data is in %s; Ctrl-C stops the members\nready: clients connect to http://%s; try: curl http://%s/v2/keys/greeting -XPUT -d value=hello",
+		c.dir, strings.Join(c.clients, ", http://"), c.clients[0])
+	return nil
+}
+
+// checkSize fails if a member's data belongs to a smaller cluster. The additional members would
+// form a cluster of their own.
+func (c *localCluster) checkSize(ctx context.Context, i int) error {
+	var members []struct{}
+	err := json.Unmarshal(fetch(ctx, "http://"+c.peers[i]+"/members").Body, &members)
+	if err != nil || len(members) >= len(c.peers) {
+		return nil // run reports a member that has stopped responding
+	}
+	return fmt.Errorf("%s holds a cluster of %d, not of %d: give the earlier --clients and --peers, or another --dir",
+		c.dir, len(members), len(c.peers))
+}
+
+// fetch returns a member's response, which is empty after a failure.
+func fetch(ctx context.Context, url string) endpoint.Answer {
+	got, _ := endpoint.Call(ctx, endpoint.NewClient(endpoint.Options{}), http.MethodGet, url, nil)
+	return got
+}
+
+// member runs one member to its end. It is asked to stop when ctx ends.
+func (c *localCluster) member(ctx context.Context, self string, i int, out *log.Logger) error {
+	var initial []string
+	for j, peer := range c.peers {
+		initial = append(initial, c.name(j)+"=http://"+peer)
+	}
+	client, peer := "http://"+c.clients[i], "http://"+c.peers[i]
+	cmd := exec.CommandContext(ctx, self, append([]string{
+		"--name", c.name(i), "--data-dir", filepath.Join(c.dir, c.name(i)),
+		"--listen-client-urls", client, "--advertise-client-urls", client,
+		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+		"--initial-cluster", strings.Join(initial, ","), "--log-level", "warn",
+	}, c.extra...)...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	// Ctrl-C reaches the whole group of a terminal; the members are told by us, once,
+	// or by Linux when we are killed. That watches the thread that starts them.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	system.SignalOrphan(cmd, syscall.SIGTERM)
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	output, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	cmd.Stderr = cmd.Stdout
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	readErr := eachLine(output, func(line string) {
+		if ctx.Err() != nil && strings.Contains(line, " WARN ") {
+			return // members that stop at the same time miss each other
+		}
+		out.Print(c.name(i) + " | " + line)
+	})
+	return errors.Join(readErr, cmd.Wait())
+}
+
+// longestLine is how many bytes of a line of a member's log are shown.
+const longestLine = 1 << 20
+
+// eachLine hands on each line until the end. A line beyond longestLine is cut, and its end says so.
+func eachLine(from io.Reader, line func(string)) error {
+	r := bufio.NewReader(from)
+	var text []byte
+	left := 0 // bytes that were cut off
+	for {
+		part, err := r.ReadSlice('\n')
+		whole := strings.TrimRight(string(part), "\r\n")
+		keep := min(len(whole), longestLine-len(text))
+		text, left = append(text, whole[:keep]...), left+len(whole)-keep
+		if errors.Is(err, bufio.ErrBufferFull) {
+			continue
+		}
+		if left > 0 {
+			text = fmt.Appendf(text, "... (cut: %d more bytes)", left)
+		}
+		if len(text) > 0 || err == nil {
+			line(string(text))
+		}
+		switch {
+		case errors.Is(err, io.EOF), errors.Is(err, os.ErrClosed):
+			return nil
+		case err != nil:
+			return err
+		}
+		text, left = text[:0], 0
+	}
+}
