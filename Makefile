@@ -229,7 +229,7 @@ bench-go: ## the benchmarks of every package
 bench-compare: ## micro-benchmarks (BENCH, BENCHTIME, COUNT) beside those of the commit before, or of BASE, by benchstat
 	@BASE='$(BASE)' BENCH='$(BENCH)' BENCHTIME='$(BENCHTIME)' COUNT='$(COUNT)' test/bench/compare.sh \
 		$(addprefix pando/,tree ttl store eventhistory snapshot raft/wal httpapi httpapi/internal/keysapi httpapi/internal/parse \
-			internal/security/auth internal/monitoring/metrics internal/api/front)
+			internal/security/auth internal/monitoring/metrics internal/api/httpserver)
 bench-compare: BENCHTIME = 200ms
 bench-server: ## the binary over sockets: passwords, crowds, expiry
 	go test -run '^$$' -bench . -benchtime 1x -timeout 60m ./test/bench

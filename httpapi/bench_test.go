@@ -40,7 +40,7 @@ func benchmark(b *testing.B, g *apitest.Rig, method, target, form string) {
 	}
 }
 
-// whole is a body as package front has it.
+// whole is a body as package httpserver has it.
 type whole struct{ rest string }
 
 func (w *whole) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
@@ -69,7 +69,7 @@ func BenchmarkGet(b *testing.B) {
 	}
 }
 
-// lean is silent, and takes header fields as package front does.
+// lean is silent, and takes header fields as package httpserver does.
 type lean struct {
 	silent
 	fields []byte
@@ -114,7 +114,7 @@ func BenchmarkList(b *testing.B) {
 	benchmark(b, g, "GET", "/v2/keys?recursive=true&sorted=true", "")
 }
 
-// BenchmarkSocketGet includes net/http, and a client on the same processor. In package front is what most requests go through.
+// BenchmarkSocketGet includes net/http, and a client on the same processor. In package httpserver is what most requests go through.
 func BenchmarkSocketGet(b *testing.B) {
 	g := apitest.NewRig(b, httpapi.Options{})
 	g.Request("PUT", "/v2/keys/some/key", "value="+strings.Repeat("v", 100))

@@ -27,5 +27,5 @@
 //
 //   - The methods of Server may be called from any goroutine, and keep the request timeout themselves.
 //   - The handler that New returns runs in a server of NewHTTPServer, whose limits apply before a handler is
-//     called, or for plain requests in one of package front.
+//     called, or for plain requests in one of package httpserver.
 package httpapi

@@ -37,7 +37,7 @@ type Server interface {
 	Write(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error)
 	// Do is Write with the admission that ctx has.
 	Do(ctx context.Context, c store.Command) (store.Result, error)
-	// WriteThen is Write for a caller that does not wait: it holds its response, and the command goes on its way when package front
+	// WriteThen is Write for a caller that does not wait: it holds its response, and the command goes on its way when package httpserver
 	// says so. then is called with the outcome, by any goroutine, and must not wait either; after an error it is not called.
 	// by has to stay valid until then.
 	WriteThen(c store.Command, by *access.Admission, then func(store.Result, raft.Timing, error)) error

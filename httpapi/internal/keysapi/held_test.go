@@ -19,7 +19,7 @@ import (
 	"pando/test/harness/apitest"
 )
 
-// holder is a response that can be held, as those of package front.
+// holder is a response that can be held, as those of package httpserver.
 type holder struct {
 	*httptest.ResponseRecorder
 	inPoller bool

@@ -67,7 +67,7 @@ func TestWaitKeepsNoOldView(t *testing.T) {
 	}
 }
 
-// fieldsWriter takes header fields as package front does, and allocates nothing.
+// fieldsWriter takes header fields as package httpserver does, and allocates nothing.
 type fieldsWriter struct{ fields []byte }
 
 func (w *fieldsWriter) Header() http.Header         { return nil }

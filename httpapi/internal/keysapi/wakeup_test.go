@@ -170,7 +170,7 @@ func (w interruptedWriter) serve(h http.Handler, r *http.Request, parks bool) {
 	}
 }
 
-// parkedWriter is a response that can be parked, as in package front.
+// parkedWriter is a response that can be parked, as in package httpserver.
 type parkedWriter struct {
 	interruptedWriter
 	woken   chan struct{}

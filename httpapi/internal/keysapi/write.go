@@ -11,7 +11,7 @@ import (
 	"pando/store"
 )
 
-// maxHeld is the longest body of a held write. Package front bounds longer ones only until their
+// maxHeld is the longest body of a held write. Package httpserver bounds longer ones only until their
 // handlers return.
 const maxHeld = 4 << 10
 

@@ -10,10 +10,10 @@ import (
 	"go.uber.org/zap"
 
 	"pando/httpapi"
-	"pando/internal/api/front"
+	"pando/internal/api/grpcserver"
+	"pando/internal/api/httpserver"
 	"pando/internal/api/inbox"
 	"pando/internal/api/proxy"
-	"pando/internal/api/rpcmeter"
 	v3 "pando/internal/api/v3"
 	"pando/internal/network/ability"
 	"pando/internal/network/failover"
@@ -50,19 +50,19 @@ type Served interface {
 // The servers of a port find these by type assertion.
 var (
 	_ ability.InstantHandler = instantReads{}
-	_ front.Conn             = (*limitedConn)(nil)
+	_ httpserver.Conn        = (*limitedConn)(nil)
 	_ httpapi.Conn           = (*limitedConn)(nil)
 	_ ability.ClosedTeller   = (*limitedConn)(nil)
-	_ front.Conn             = (*frontConn)(nil)
+	_ httpserver.Conn        = (*frontConn)(nil)
 	_ httpapi.Conn           = (*frontConn)(nil)
-	_ front.Revocable        = (*frontConn)(nil)
-	_ rpcmeter.Secure        = secureRPCConn{}
+	_ httpserver.Revocable   = (*frontConn)(nil)
+	_ grpcserver.Secure      = secureRPCConn{}
 )
 
 // bodyTimeout is how long the body of a plain request may take: it is no longer than a chunk of those that httpapi reads.
 const bodyTimeout = 30 * time.Second
 
-// clientPort spreads the connections of a member's clients over package front, gRPC and net/http.
+// clientPort spreads the connections of a member's clients over package httpserver, gRPC and net/http.
 type clientPort struct {
 	*Ports
 	member Served
@@ -79,13 +79,13 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 	c := &clientPort{Ports: p, member: member, limits: ClientLimits(p.cfg), budget: b}
 	h := p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, c.withV3(api, rpc)))
 	h = access.OnlyHosts(p.cfg.Hosts, h, p.logWrongHost)
-	if p.network != nil { // package front needs real sockets
+	if p.network != nil { // package httpserver needs real sockets
 		server := httpapi.NewHTTPServer(h, p.log, c.limits)
 		openAccounts(server, b)
 		p.serve(&p.clients, "client", server)
 		return
 	}
-	p.front = front.New(instantReads{h, member.Opened()}, front.Options{
+	p.front = httpserver.New(instantReads{h, member.Opened()}, httpserver.Options{
 		HeaderTimeout: c.limits.HeaderTimeout, IdleTimeout: c.limits.IdleTimeout, BodyTimeout: bodyTimeout,
 		HeaderBytes: c.limits.HeaderBytes, Logger: apiLog,
 		Held: member.Drive, Elsewhere: lastsLong,
@@ -104,7 +104,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 	p.accept(forHTTP.Serve, others)
 	if rpc != nil {
 		p.accept(rpc.Serve, c.toRPC)
-		p.accept(rpc.Serve, rpcmeter.AnyPings{Listener: c.anyPings})
+		p.accept(rpc.Serve, grpcserver.AnyPings{Listener: c.anyPings})
 		c.serveSniffed(h)
 	}
 	for _, l := range p.clients.listeners {

@@ -18,7 +18,7 @@
 //	ownclient.go   the client with which `pando health` asks the server on its machine
 //	hosts.go       the names and addresses under which the ports are reached
 //	clients.go     the client port: which handler gets a request
-//	instant.go     which GETs package front tries to answer at once
+//	instant.go     which GETs package httpserver tries to answer at once
 //	secureport.go  which server gets a client's TLS connection
 //	records.go     sends the TLS records of a long gRPC answer together
 //	grpc.go        hands connections without TLS to the gRPC server

@@ -31,7 +31,7 @@ func (s sorter) Accept() (net.Conn, error) {
 }
 
 // beginsHTTP2 reports whether a connection of which only b has come so far speaks HTTP/2. No method of HTTP/1 begins with PRI,
-// and package front hands nothing shorter on.
+// and package httpserver hands nothing shorter on.
 func beginsHTTP2(b []byte) bool {
 	n := min(len(b), len("PRI * HTTP/2.0\r\n"))
 	return n >= len("PRI") && string(b[:n]) == http2Preface[:n]

@@ -7,7 +7,7 @@ import (
 	"pando/internal/wait"
 )
 
-// instantReads tells package front which GETs are likely to be answered at once.
+// instantReads tells package httpserver which GETs are likely to be answered at once.
 type instantReads struct {
 	http.Handler
 	opened <-chan struct{} // closed when keys are served

@@ -121,11 +121,11 @@ type limitedConn struct {
 	closed  atomic.Bool
 	// account is set before net/http serves the connection.
 	account atomic.Pointer[budget.Account]
-	// onClose is set while package front serves the connection over TLS.
+	// onClose is set while package httpserver serves the connection over TLS.
 	onClose atomic.Pointer[func()]
 	// endUse is set while the connection counts as a use of its client's certificate.
 	endUse atomic.Pointer[func()]
-	// unread is what package front has read of a request that it has handed on.
+	// unread is what package httpserver has read of a request that it has handed on.
 	unread readAgain
 	// preface is how many bytes of HTTP/2's preface have come; negative once others have.
 	preface int
@@ -136,10 +136,10 @@ type limitedConn struct {
 	records     recordJoiner
 }
 
-// NetConn implements front.Conn.
+// NetConn implements httpserver.Conn.
 func (c *limitedConn) NetConn() net.Conn { return c.Conn }
 
-// Unread implements front.Conn.
+// Unread implements httpserver.Conn.
 func (c *limitedConn) Unread(b []byte) { c.unread = b }
 
 // Read meters what a request's head takes.
@@ -176,7 +176,7 @@ func (c *limitedConn) speaksHTTP2(read []byte) bool {
 // Head implements httpapi.Conn.
 func (c *limitedConn) Head() *httpapi.Head { return c.head }
 
-// Refused implements httpapi.Conn and front.Conn.
+// Refused implements httpapi.Conn and httpserver.Conn.
 func (c *limitedConn) Refused() bool { return c.end != nil }
 
 // CloseWrite lets the HTTP server say that it is done before it closes a

@@ -13,7 +13,7 @@ import (
 
 	"pando/config"
 	"pando/httpapi"
-	"pando/internal/api/front"
+	"pando/internal/api/httpserver"
 	"pando/internal/host"
 	"pando/internal/logging/seldom"
 	"pando/internal/monitoring/expiry"
@@ -56,7 +56,7 @@ type Ports struct {
 	strays    seldom.Limiter
 
 	clients, peers, metrics port
-	front                   *front.Server // nil until ServeClients
+	front                   *httpserver.Server // nil until ServeClients
 
 	life   context.Context
 	cancel context.CancelFunc

@@ -17,7 +17,7 @@ import (
 // securePort shakes hands with the clients of a TLS listener, and gives each connection to the
 // server that costs least for it:
 //
-//	HTTP/1.1                     package front, which passes what is unusual on to net/http
+//	HTTP/1.1                     package httpserver, which passes what is unusual on to net/http
 //	HTTP/2 from a gRPC library   gRPC's own transport
 //	other HTTP/2, and failures   net/http
 //
@@ -27,7 +27,7 @@ type securePort struct {
 	listener
 	port   *clientPort
 	config *tls.Config
-	// Connections on their way to package front, and to net/http as they are.
+	// Connections on their way to package httpserver, and to net/http as they are.
 	toFront, toHTTP *inbox.Listener
 }
 
@@ -80,7 +80,7 @@ func (p *securePort) route(conn *tls.Conn, below *limitedConn) {
 	case isHTTP2 || p.onlyRPC || below.wire == nil:
 		p.toHTTP.HandOver(conn)
 	default:
-		below.head.Close() // front bounds heads itself
+		below.head.Close() // httpserver bounds heads itself
 		p.toFront.HandOver(&frontConn{Secured: below.wire.Secure(conn), below: below, head: below.heads.New()})
 	}
 }
@@ -144,7 +144,7 @@ func (c *secureConn) Head() *httpapi.Head { return c.below.head }
 // secureRPCConn shows the gRPC server the client's certificate.
 type secureRPCConn struct{ *secureConn }
 
-// ConnectionState implements rpcmeter.Secure.
+// ConnectionState implements grpcserver.Secure.
 func (c secureRPCConn) ConnectionState() tls.ConnectionState {
 	return c.Conn.(*tls.Conn).ConnectionState()
 }
@@ -171,7 +171,7 @@ func (p *clientPort) serveSniffed(h http.Handler) {
 	p.accept(port.Serve, p.sniffed)
 }
 
-// frontConn is HTTP/1.1 over TLS, as package front takes it. Its own methods are for net/http.
+// frontConn is HTTP/1.1 over TLS, as package httpserver takes it. Its own methods are for net/http.
 type frontConn struct {
 	*socket.Secured
 	below  *limitedConn
@@ -179,19 +179,19 @@ type frontConn struct {
 	unread readAgain
 }
 
-// NetConn implements front.Conn.
+// NetConn implements httpserver.Conn.
 func (c *frontConn) NetConn() net.Conn { return c.Secured }
 
-// OnClose implements front.Revocable.
+// OnClose implements httpserver.Revocable.
 func (c *frontConn) OnClose(tell func()) { c.below.onClose.Store(&tell) }
 
-// Unread implements front.Conn.
+// Unread implements httpserver.Conn.
 func (c *frontConn) Unread(b []byte) {
 	c.unread = b
 	c.below.onClose.Store(nil)
 }
 
-// Refused implements httpapi.Conn and front.Conn.
+// Refused implements httpapi.Conn and httpserver.Conn.
 func (c *frontConn) Refused() bool { return false }
 
 // Head implements httpapi.Conn.

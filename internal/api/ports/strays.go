@@ -40,7 +40,7 @@ func (p *Ports) logWrongPort(h http.Handler) http.Handler {
 // tlsHandshake is how a client's first TLS record begins.
 const tlsHandshake = "\x16\x03"
 
-// wrongSchemes logs the TLS handshakes among the connections that package front could not read.
+// wrongSchemes logs the TLS handshakes among the connections that package httpserver could not read.
 type wrongSchemes struct {
 	net.Listener
 	ports *Ports

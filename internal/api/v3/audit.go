@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/member/refusals"
 	"pando/internal/monitoring/audit"
 	"pando/internal/security/traffic"
@@ -26,7 +26,7 @@ const forwardedFor = "x-forwarded-for"
 
 // count finds the client of a call, and has the call and its bytes counted for it unless it is a probe.
 func (c *callers) count(ctx context.Context, probe bool) *traffic.Client {
-	call := rpcmeter.CallOf(ctx)
+	call := grpcserver.CallOf(ctx)
 	if call == nil || c.options.Clients == nil {
 		return nil
 	}
@@ -112,7 +112,7 @@ func (c *callers) logRefusal(client *traffic.Client, method string, request any,
 	})
 }
 
-// logOversized is rpcmeter.Options.Oversized.
+// logOversized is grpcserver.Options.Oversized.
 func (c *callers) logOversized(remote string, bytes int64) {
 	why := refusals.Reason{Text: "the message is larger than --max-request-bytes", Detail: fmt.Sprintf("it has %d bytes", bytes)}
 	c.refusals.Write(c.log, why, func() refusals.Request { return refusals.Request{From: hostOf(remote)} })

@@ -65,7 +65,7 @@ func (c lenientCodec) Unmarshal(data mem.BufferSlice, v any) error {
 // partOverhead is the memory that a decoded part of a transaction takes.
 const partOverhead = 256
 
-// decodeOverhead is rpcmeter.Options.Overhead. Two bytes of a transaction can be an operation.
+// decodeOverhead is grpcserver.Options.Overhead. Two bytes of a transaction can be an operation.
 func decodeOverhead(request any, encoded []byte) int64 {
 	if _, ok := request.(*pb.TxnRequest); ok {
 		return partOverhead * countParts(encoded, 0)

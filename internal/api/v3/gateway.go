@@ -23,7 +23,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/httpapi/framing"
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/network/endpoint/v3path"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
@@ -52,7 +52,7 @@ var streams = map[string]func() proto.Message{
 // gateway turns requests in JSON into calls on the inner connection.
 type gateway struct {
 	*core
-	rpc     *rpcmeter.Server
+	rpc     *grpcserver.Server
 	mux     *runtime.ServeMux
 	sockets *openSockets
 }
@@ -144,7 +144,7 @@ func checkStream(newRequest func() proto.Message, body []byte) error {
 }
 
 // readBody reads the whole body before anything is done. What a stream is asked for stands in its body, too.
-func readBody(w *rpcmeter.Relay, r *http.Request, most int64) ([]byte, error) {
+func readBody(w *grpcserver.Relay, r *http.Request, most int64) ([]byte, error) {
 	c := http.NewResponseController(w)
 	if err := c.SetReadDeadline(time.Now().Add(bodyTimeout)); err != nil {
 		return nil, err

@@ -9,14 +9,14 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/wait"
 )
 
 // healthServer is gRPC's own health check. It says what /health says.
 type healthServer struct {
 	*core
-	rpc *rpcmeter.Server
+	rpc *grpcserver.Server
 	grpc_health_v1.UnimplementedHealthServer
 }
 

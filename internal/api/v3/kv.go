@@ -6,7 +6,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/v3db"
 )
 
@@ -32,7 +32,7 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 
 // callOf returns nil if a Go program has called the method directly.
 func callOf(ctx context.Context) v3db.Call {
-	if call := rpcmeter.CallOf(ctx); call != nil {
+	if call := grpcserver.CallOf(ctx); call != nil {
 		return call
 	}
 	return nil

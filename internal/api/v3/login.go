@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	v2auth "pando/internal/security/auth"
 	"pando/internal/security/traffic"
 	"pando/internal/v3db"
@@ -136,7 +136,7 @@ func from(ctx context.Context) string {
 	if !ok {
 		return ""
 	}
-	if client.Addr.Network() == rpcmeter.InsideNetwork {
+	if client.Addr.Network() == grpcserver.InsideNetwork {
 		if all := metadata.ValueFromIncomingContext(ctx, forwardedFor); len(all) > 0 {
 			return traffic.LastForwarded(all)
 		}

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/logging/logmark"
 	"pando/internal/logging/slowlog"
 	"pando/internal/member/refusals"
@@ -252,7 +252,7 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 		fields = append(fields, logmark.Omit)
 	}
 	if m, ok := answer.(proto.Message); ok && err == nil {
-		fields = append(fields, zap.Int("bytes", proto.Size(m)+rpcmeter.CallOf(ctx).Appended()))
+		fields = append(fields, zap.Int("bytes", proto.Size(m)+grpcserver.CallOf(ctx).Appended()))
 	}
 	return fields
 }

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/keepalive"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/monitoring/audit"
 	"pando/internal/monitoring/tracing"
 	"pando/internal/security/access"
@@ -81,8 +81,8 @@ func (o *Options) messageBytes() int { return o.RequestBytes + overhead }
 func (o *Options) jsonBytes() int64 { return int64(o.messageBytes()) / 3 * 4 }
 
 // meter says how calls are charged to the budget, and counted.
-func (o *Options) meter() rpcmeter.Options {
-	return rpcmeter.Options{
+func (o *Options) meter() grpcserver.Options {
+	return grpcserver.Options{
 		Budget: o.Budget, Streams: o.Streams, MessageBytes: o.messageBytes(),
 		Codec: lenientCodec{encoding.GetCodecV2(proto.Name)}, Overhead: decodeOverhead,
 		Sent: o.Observer.Sent, Received: o.Observer.Received,

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/apply"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/security/budget"
 	"pando/internal/v3db"
 )
@@ -95,7 +95,7 @@ func (p *proposer) entry(ctx context.Context, r *pb.InternalRaftRequest) ([]byte
 
 // newHold returns a hold for what another goroutine reads for the call of ctx.
 func (p *proposer) newHold(ctx context.Context) *budget.Hold {
-	if call := rpcmeter.CallOf(ctx); call != nil {
+	if call := grpcserver.CallOf(ctx); call != nil {
 		return &budget.Hold{Account: call.Account()}
 	}
 	return &budget.Hold{Account: p.options.Budget.Account(ctx)}

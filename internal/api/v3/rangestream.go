@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/v3db"
 )
 
@@ -49,7 +49,7 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer)
 		if err := stream.Send(&pb.RangeStreamResponse{RangeResponse: part}); err != nil || part.Header != nil {
 			return err
 		}
-		rpcmeter.CallOf(ctx).Unreserve(math.MaxInt64)
+		grpcserver.CallOf(ctx).Unreserve(math.MaxInt64)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/logging/slowlog"
 	"pando/internal/member/leaderless"
 	"pando/internal/v3db"
@@ -37,7 +37,7 @@ type Server struct {
 	service
 	observer *observer
 	primary  *primary
-	rpc      *rpcmeter.Server
+	rpc      *grpcserver.Server
 	client   *clientv3.Client   // on the inner connection
 	cancel   context.CancelFunc // ends life
 	stopping sync.Once
@@ -63,7 +63,7 @@ func NewServer(m Member, d *v3db.Database, o Options) *Server {
 
 	meter := o.meter()
 	meter.Oversized = who.logOversized
-	s.rpc = rpcmeter.New(meter, append(o.grpc(), s.interceptors()...)...)
+	s.rpc = grpcserver.New(meter, append(o.grpc(), s.interceptors()...)...)
 	pb.RegisterKVServer(s.rpc, s)
 	pb.RegisterWatchServer(s.rpc, &watchServer{service: s.service})
 	pb.RegisterLeaseServer(s.rpc, &leaseServer{service: s.service, renewer: renewer})

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/network/pace"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
@@ -50,7 +50,7 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	if err != nil {
 		return asStatus(err)
 	}
-	account := rpcmeter.CallOf(ctx).Account()
+	account := grpcserver.CallOf(ctx).Account()
 	to := &blobs{stream: stream, guard: m.options.Guard, account: account, left: image.Size(), sum: sha256.New()}
 	stop := account.CutWhen(tooSlow, m.db.Outgrown())
 	_, err = image.WriteTo(to)

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
 	"pando/internal/v3db"
@@ -88,7 +88,7 @@ func (w *interruptedWatch) run(t *testing.T, d *v3db.Database, o Options) {
 	c := &core{member: w, db: d, options: o, log: o.Logger}
 	who := &callers{core: c}
 	w.server = &watchServer{service: service{core: c, callers: who, authorizer: &authorizer{c, who, nil}}}
-	rpc := rpcmeter.New(rpcmeter.Options{
+	rpc := grpcserver.New(grpcserver.Options{
 		Budget: o.Budget, MessageBytes: o.messageBytes(), Codec: encoding.GetCodecV2("proto"),
 		Sent: func(int) {}, Received: func(int) {},
 	})

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/security/traffic"
 	"pando/internal/v3db"
 	"pando/internal/wait"
@@ -33,7 +33,7 @@ type watches struct {
 	stream   pb.Watch_WatchServer
 	requests chan *pb.WatchRequest
 
-	call   *rpcmeter.Call
+	call   *grpcserver.Call
 	client *traffic.Client
 	feed   *feed
 	byID   map[int64]*watcher
@@ -65,7 +65,7 @@ func (w *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	if err := w.member.AwaitV3(stream.Context()); err != nil {
 		return asStatus(err)
 	}
-	call := rpcmeter.CallOf(stream.Context())
+	call := grpcserver.CallOf(stream.Context())
 	all := &watches{
 		s: w, stream: stream, requests: make(chan *pb.WatchRequest),
 		call: call, feed: newFeed(w.core, call.Account()), byID: map[int64]*watcher{},

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/api/rpcmeter"
+	"pando/internal/api/grpcserver"
 	"pando/internal/security/budget"
 	"pando/internal/wait"
 )
@@ -138,7 +138,7 @@ func (h *hijacked) cutIfLate(call context.Context, closed <-chan struct{}) {
 // socket is a WebSocket as the gateway sees it: the body of a request, and a response writer.
 type socket struct {
 	conn   *websocket.Conn
-	relay  *rpcmeter.Relay
+	relay  *grpcserver.Relay
 	limit  int64 // of a message, in bytes
 	duplex bool  // the call takes more than one request
 	ctx    context.Context

@@ -9,16 +9,16 @@ import (
 	"net/http"
 )
 
-// DepartureTeller is a response of package front, whose requests have a context that never ends.
+// DepartureTeller is a response of package httpserver, whose requests have a context that never ends.
 type DepartureTeller interface {
 	// ClientLeft reports whether the client has closed its side of the connection.
 	ClientLeft() bool
 }
 
-// WholeBody is a body that had been read before the handler was called, as by package front.
+// WholeBody is a body that had been read before the handler was called, as by package httpserver.
 type WholeBody interface{ Whole() string }
 
-// DroppedBody stands for a body that package front has discarded, because no memory became free for it.
+// DroppedBody stands for a body that package httpserver has discarded, because no memory became free for it.
 // The handler refuses such a request.
 type DroppedBody struct{}
 
@@ -29,7 +29,7 @@ func (DroppedBody) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 func (DroppedBody) Close() error { return nil }
 
 // FieldsWriter is an http.ResponseWriter that takes header fields as the lines that are sent, as
-// those of package front. That saves a map, and sorting it.
+// those of package httpserver. That saves a map, and sorting it.
 type FieldsWriter interface {
 	// FieldBuffer returns an empty buffer to append the lines to.
 	FieldBuffer() []byte
@@ -38,7 +38,7 @@ type FieldsWriter interface {
 }
 
 // HoldingWriter is an http.ResponseWriter whose whole response can wait without a goroutine, as
-// those of package front.
+// those of package httpserver.
 type HoldingWriter interface {
 	http.ResponseWriter
 	// MayWait reports whether the handler may wait for something. If not, it answers at once, or
@@ -58,14 +58,14 @@ type HoldingWriter interface {
 	WillWait()
 }
 
-// NotingWriter is a response of package front, whose connections serve one request at a time.
+// NotingWriter is a response of package httpserver, whose connections serve one request at a time.
 type NotingWriter interface {
 	// Note returns a place that lasts as long as the connection.
 	Note() *any
 }
 
 // ParkingWriter is an http.ResponseWriter whose response can wait without a goroutine, as those of
-// package front.
+// package httpserver.
 type ParkingWriter interface {
 	http.ResponseWriter
 	// Waker returns a function that makes a parked response call write again. Any goroutine may
@@ -81,7 +81,7 @@ type ParkingWriter interface {
 }
 
 // ChunkingWriter is an http.ResponseWriter that can make one chunk of several writes, as those of
-// package front. Each other write is a chunk of its own.
+// package httpserver. Each other write is a chunk of its own.
 type ChunkingWriter interface{ BeginChunk(size int) }
 
 // InstantHandler is a handler that can answer some GETs at once.

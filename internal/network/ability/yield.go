@@ -1,6 +1,6 @@
 package ability
 
-// YieldingWriter is a parked response that shares a worker with other responses. Package front
+// YieldingWriter is a parked response that shares a worker with other responses. Package httpserver
 // implements it.
 type YieldingWriter interface {
 	// Yields is called by the write function before each message, with the message's size. If it reports

@@ -48,7 +48,7 @@ func everyWay(t *testing.T, test func(way), args ...string) {
 		"plain":  func(t *testing.T) way { return start(t, args...) },
 		"TLS":    func(t *testing.T) way { return startSecure(t, server.HTTPClient, args...) },
 		"HTTP/2": func(t *testing.T) way { return startSecure(t, server.HTTP2Client, args...) },
-		// Package front leaves a request with this header to net/http.
+		// Package httpserver leaves a request with this header to net/http.
 		"net/http": func(t *testing.T) way { return start(t, args...).with("Upgrade: nothing") },
 		"proxy": func(t *testing.T) way {
 			w := start(t, args...)

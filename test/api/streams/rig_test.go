@@ -44,7 +44,7 @@ func ask(t *testing.T, endpoint, request, headers, body string) (*http.Response,
 
 const (
 	events  = "Accept: text/event-stream\r\n"
-	unusual = "Upgrade: nothing\r\n" // package front leaves such a request to net/http
+	unusual = "Upgrade: nothing\r\n" // package httpserver leaves such a request to net/http
 	watchK  = `{"create_request":{"key":"aw=="}}`
 )
 
