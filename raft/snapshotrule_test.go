@@ -3,13 +3,13 @@ package raft
 import (
 	"testing"
 
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 )
 
 func TestSnapshotsFollowTheCostOfReplay(t *testing.T) {
 	const mib, unlimited = 1 << 20, 1 << 62
 	dir := t.TempDir()
-	free := min(room.Free(dir), 1<<50)
+	free := min(diskspace.Free(dir), 1<<50)
 	for _, c := range []struct {
 		name                         string
 		dir                          string // "" has all the room

@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 	"pando/internal/wait"
 	"pando/raft/wal"
 	"pando/snapshot"
@@ -121,7 +121,7 @@ func (s *snapshotter) due(entries uint64) bool {
 // to be cheap, and the disks need ample room.
 func (s *snapshotter) mayWait(entries uint64) bool {
 	size := s.size.Load()
-	return replayCost(entries, s.logged()) < size && room.Free(s.dir, s.n.cfg.WALDir) >= roomForLongLog(size)
+	return replayCost(entries, s.logged()) < size && diskspace.Free(s.dir, s.n.cfg.WALDir) >= roomForLongLog(size)
 }
 
 // logged is how many bytes of log were written since the last snapshot was begun.

@@ -39,9 +39,9 @@ import (
 	"pando/internal/member/clock"
 	"pando/internal/member/founding"
 	"pando/internal/member/housekeeping"
-	"pando/internal/member/links"
 	"pando/internal/member/machine"
 	"pando/internal/member/outcome"
+	"pando/internal/member/peerconn"
 	"pando/internal/member/v3gate"
 	"pando/internal/monitoring/audit"
 	"pando/internal/monitoring/metrics"
@@ -68,8 +68,8 @@ type parts struct {
 	checker *consistency.Checker
 	clock   *clock.Clock
 	member  *member.Member
-	links   *links.Links
-	peers   *links.Port
+	links   *peerconn.Links
+	peers   *peerconn.Port
 	etcds   *etcd3.Etcd3
 	past    *past.Past
 	offsite *offsite.Writer // nil without --backup-url
@@ -81,7 +81,7 @@ type parts struct {
 	gate     *v3gate.Gate
 	forks    *fork.Detector
 	rollCall *rollcall.Monitor
-	lookout  *rollcall.Lookout
+	earlier  *rollcall.EarlierClusterWatch
 
 	// Set by buildGuard.
 	auth         *auth.Service
@@ -154,8 +154,8 @@ func (p *parts) prepare() error {
 		Metrics:   metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return p.status.State() }), // for scrapes
 		Connected: func(id uint64) bool { return p.links.Active(id) },
 	})
-	p.links = links.New(p.member, p.begin.Mark)
-	p.peers = links.NewPort(p.life, p.links)
+	p.links = peerconn.New(p.member, p.begin.Mark)
+	p.peers = peerconn.NewPort(p.life, p.links)
 	p.onClose(p.peers.Wait)
 
 	client := p.peerClient(cfg)
@@ -248,7 +248,7 @@ func (p *parts) connect() error {
 	p.core = core{p.member, changes.New(p.member, p.peers, p.etcds)}
 	p.gate = v3gate.New(p.life, p.member, p.links, p.peers)
 	p.rollCall = rollcall.New(p.begin, p.core, p.links, p.peerClient(p.cfg), p.log)
-	p.lookout = rollcall.NewLookout(p.begin, p.core, p.links.Strangers(), p.peerClient(p.cfg), p.log)
+	p.earlier = rollcall.NewEarlierClusterWatch(p.begin, p.core, p.links.Strangers(), p.peerClient(p.cfg), p.log)
 	if !p.begin.Isolated() {
 		p.links.Connect()
 	}
@@ -257,10 +257,10 @@ func (p *parts) connect() error {
 		Peers: p.peers, Patience: p.cfg.Election / 2, Stop: p.fail, Log: p.log,
 	})
 	p.run(p.forks.Run)
-	err := p.links.Start(links.Options{
+	err := p.links.Start(peerconn.Options{
 		Network: p.options.Network, Failure: p.failureForPeers, Checked: p.rollCall.Checked(),
 		TLS: p.ports.PeerTLS(), Joined: p.begin.Joined, Etcd3: p.etcds, Checker: p.checker, Forks: p.forks,
-		Vetoes: []links.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
+		Vetoes: []peerconn.Veto{p.checker, p.gate, p.etcds}, Log: p.options.Logger.Named(logTransport),
 	})
 	if err != nil {
 		return err
@@ -374,7 +374,7 @@ func (p *parts) buildFeatures() {
 	p.status = status.New(status.Sources{
 		Member: m, Links: p.links, Peers: p.peers, Gate: p.gate, Guard: p.guard, Checker: p.checker,
 		Backups: backups, Offsite: p.offsite, Identity: identity, V3: p.v3, Clock: p.clock,
-		Ports: p.ports, Files: scrubber.Findings, Budget: p.budget, Users: p.auth, EarlierCluster: p.lookout.EarlierCluster,
+		Ports: p.ports, Files: scrubber.Findings, Budget: p.budget, Users: p.auth, EarlierCluster: p.earlier.EarlierCluster,
 	})
 	p.run(p.status.LogMismatch)
 	p.run(sites.NewAvoider(m, p.status).Run)
@@ -426,7 +426,7 @@ func (p *parts) serve() {
 	p.ports.ServePeers(peers)
 
 	p.run(func(ctx context.Context) { p.check(p.rollCall.Run(ctx)) })
-	p.run(func(ctx context.Context) { p.check(p.lookout.Run(ctx)) })
+	p.run(func(ctx context.Context) { p.check(p.earlier.Run(ctx)) })
 	p.run(p.rollCall.SettleMark)
 	p.run(p.rollCall.GreetUnknown)
 	p.run(p.links.ReportAbsences)

@@ -48,7 +48,7 @@ func (p *parts) open(ctx context.Context) error {
 	if err := p.beforeKeys(ctx, record); err != nil || ctx.Err() != nil {
 		return err
 	}
-	p.lookout.Listen(ctx, m.RequestTimeout()/2) // no waiting request times out
+	p.earlier.Listen(ctx, m.RequestTimeout()/2) // no waiting request times out
 	if ctx.Err() != nil {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/discovery"
 	"pando/internal/host"
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 )
 
 // Options are what the process gives a server.
@@ -36,7 +36,7 @@ type Options struct {
 	// Network is for Pando's own tests. nil: the machine's.
 	Network host.Network
 
-	warnings *recent.List // which Logger fills; set by Start
+	warnings *warnings.List // which Logger fills; set by Start
 }
 
 // Process is what runs until it is told to stop: a member or a proxy.
@@ -50,7 +50,7 @@ type Process interface {
 // Start starts what the data directory belongs to or, if it is empty, what the flags ask for.
 // What could not be started has let go of everything.
 func Start(cfg *config.Config, o Options) (Process, error) {
-	o.Logger, o.warnings = recent.Attach(cmp.Or(o.Logger, zap.NewNop()))
+	o.Logger, o.warnings = warnings.Attach(cmp.Or(o.Logger, zap.NewNop()))
 	if o.Opening == nil {
 		o.Opening = func() {}
 	}

@@ -20,7 +20,7 @@ import (
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host"
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 	"pando/test/harness/need"
 )
 
@@ -43,7 +43,7 @@ func startHere(t testing.TB, args ...string) (s *parts, addr string) {
 		t.Fatal(err)
 	}
 	o := Options{Logger: zap.NewNop(), Opening: func() {}, Started: func() {}, Settled: func([]string, bool) {}}
-	o.Logger, o.warnings = recent.Attach(o.Logger)
+	o.Logger, o.warnings = warnings.Attach(o.Logger)
 	p, err := startPrepared(begin, o)
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,7 @@ import (
 	"pando/internal/host"
 	"pando/internal/logging/logmark"
 	"pando/internal/logging/spool"
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 	"pando/raft"
 	"pando/server"
 )
@@ -50,7 +50,7 @@ func serve(p *program, args []string) int {
 	process.SeparateCollector(limits)
 	host.RelaxTimers()
 	log, setLevel := process.NewLogger(cfg)
-	log, _ = recent.Attach(log) // the server takes the list over, with the warnings about the settings
+	log, _ = warnings.Attach(log) // the server takes the list over, with the warnings about the settings
 	defer func() { _ = log.Sync() }()
 	zap.RedirectStdLog(log) // net/http's client logs there, for example a response that nobody has asked for
 	log.Info("starting Pando "+config.Version, zap.String("name", cfg.Name), logmark.Routine)

@@ -14,7 +14,7 @@ import (
 	"pando/config"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 	"pando/internal/member/machine"
 	"pando/internal/monitoring/audit"
 	"pando/internal/monitoring/metrics"
@@ -138,7 +138,7 @@ func (m *Member) FreeBytes() int64 {
 	if m.Status().DiskFull { // a quota does not show in the free bytes
 		return 0
 	}
-	return room.Free(m.Config.DataDir, m.Config.WALDir)
+	return diskspace.Free(m.Config.DataDir, m.Config.WALDir)
 }
 
 // Close stops the log, and lets go of the data directory. All that was acknowledged is durable.

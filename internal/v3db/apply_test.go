@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/proto"
 
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 	"pando/store/share"
 )
 
@@ -123,8 +123,8 @@ func TestEntriesWaitByWhatTheyWrite(t *testing.T) {
 	leased.Put.Lease = 1
 	mustApply(t, d, inOneTxn(putting("/d/k", large), leased))
 	d.unsaved.save(d.backend())
-	left := room.Forecast{Limit: d.backend().SizeInUse() + leastSpare + 1<<20, InPlace: true}
-	d.forecast = func(int64, int64) room.Forecast { return left }
+	left := diskspace.Forecast{Limit: d.backend().SizeInUse() + leastSpare + 1<<20, InPlace: true}
+	d.forecast = func(int64, int64) diskspace.Forecast { return left }
 	d.Stop() // so waiting shows as ErrStopped
 	mustApply(t, d, putting("small", "1"))
 	got := map[string]error{}

@@ -24,8 +24,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 
+	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 	"pando/internal/v3db/dbfile"
 	"pando/internal/v3db/keycount"
 	"pando/snapshot"
@@ -108,7 +108,7 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	}
 	d.unchecked, d.changed = o.Unchecked, make(chan struct{}, 1)
 	d.mapSize, d.options.QuotaBytes = fitMap(o.QuotaBytes, o.Logger)
-	file, margin := &d.liveFile, room.NewMargin(fsys.OS, path)
+	file, margin := &d.liveFile, diskspace.NewMargin(fsys.OS, path)
 	d.lifetimes = lifetimes{ttl: cmp.Or(max(0, o.AuthTokenTTL), defaultTokenTTL), used: map[string]time.Time{}}
 	d.lessor = &Leases{file: file, ends: map[lease.LeaseID]int64{}}
 	d.watched.watchers = map[keyRange]int64{}

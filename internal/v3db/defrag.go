@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/host/datadir"
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 	"pando/internal/v3db/dbfile"
 	"pando/internal/wait"
 )
@@ -41,7 +41,7 @@ func (f *Defragmenter) Defragment(ctx context.Context) error {
 	if err := cmp.Or(d.Damage(), d.awaitNoImage(ctx)); err != nil {
 		return err
 	}
-	if free, need := room.Free(filepath.Dir(d.path)), d.Size()+room.LeftByPuts; free < need {
+	if free, need := diskspace.Free(filepath.Dir(d.path)), d.Size()+diskspace.LeftByPuts; free < need {
 		return status.Errorf(codes.ResourceExhausted,
 			"etcdserver: a defragmentation needs %d MiB on the disk of %s, where %d are free", need>>20, d.path, free>>20)
 	}
@@ -68,7 +68,7 @@ func (c copyDisk) CheckRoom(bytes int64) error {
 	if c.d.Displaced() {
 		return datadir.ErrDisplaced
 	}
-	if room.Free(filepath.Dir(c.d.path)) < pageFactor*bytes+fewSpare {
+	if diskspace.Free(filepath.Dir(c.d.path)) < pageFactor*bytes+fewSpare {
 		return status.Errorf(codes.ResourceExhausted, "etcdserver: the disk has no more room for the copy of %s", c.d.path)
 	}
 	return nil
@@ -94,7 +94,7 @@ const (
 // worthDefragmenting reports whether most of a file is free, no compaction is still freeing more,
 // and the disk has room for the copy twice over. inUseBefore is from the last look.
 func worthDefragmenting(size, inUse, inUseBefore, freeOnDisk int64) bool {
-	return size-inUse > max(inUse, leastWaste) && inUse >= inUseBefore && freeOnDisk >= 2*(inUse+room.Spare+room.LeftByPuts)
+	return size-inUse > max(inUse, leastWaste) && inUse >= inUseBefore && freeOnDisk >= 2*(inUse+diskspace.Spare+diskspace.LeftByPuts)
 }
 
 // Run defragments whenever that is worth it. A copy costs less than the writes
@@ -112,7 +112,7 @@ func (f *Defragmenter) Run() {
 			f.db.withFile(f.db.unsaved.save)
 		}
 		size, inUse := f.db.backend().Size(), f.db.Size()
-		if pause = defragLook; worthDefragmenting(size, inUse, before, room.Free(f.db.path)) {
+		if pause = defragLook; worthDefragmenting(size, inUse, before, diskspace.Free(f.db.path)) {
 			if err := f.Defragment(f.life); err != nil && err != errImageOpen && f.life.Err() == nil {
 				f.db.options.Logger.Warn("cannot defragment the v3 database, will retry", zap.Error(err))
 				pause = defragRetry

@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 
+	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 	"pando/internal/logging/logmark"
 )
 
@@ -37,8 +37,8 @@ var errPaused = fmt.Errorf("the v3 database waits for room: %w", syscall.ENOSPC)
 type diskRoom struct {
 	file     *liveFile
 	log      *zap.Logger
-	margin   *room.Margin
-	forecast func(size, more int64) room.Forecast // margin.Look
+	margin   *diskspace.Margin
+	forecast func(size, more int64) diskspace.Forecast // margin.Look
 	unsaved  unsaved
 	maxWork  int64         // the memory that entries may take before the file is made to commit
 	waiting  atomic.Int32  // entries and commits that wait for room
@@ -71,7 +71,7 @@ func (d *diskRoom) untilRoom(try func() error) error {
 	d.log.Error("the disk is full: this member is paused until there is room", zap.String("database", d.file.path))
 	for ; fsys.NoRoom(err); err = try() {
 		select {
-		case <-time.After(room.LookEvery):
+		case <-time.After(diskspace.LookEvery):
 		case <-d.stop:
 			return fmt.Errorf("%w: %w", ErrStopped, err)
 		}
@@ -95,7 +95,7 @@ func (d *diskRoom) awaitRoom(need cost) error {
 		return nil
 	}
 	b := d.file.backend()
-	var disk room.Forecast
+	var disk diskspace.Forecast
 	enough := func() bool {
 		all := need.plus(d.unsaved.get(b))
 		disk = d.forecast(b.Size(), pageFactor*all.total())
@@ -119,7 +119,7 @@ func (d *diskRoom) awaitRoom(need cost) error {
 const pageFactor = 2
 
 // spareOf is how many bytes of pages a file can still write.
-func spareOf(b backend.Backend, disk room.Forecast) int64 {
+func spareOf(b backend.Backend, disk diskspace.Forecast) int64 {
 	if disk.InPlace {
 		return disk.Limit - b.SizeInUse()
 	}
@@ -128,7 +128,7 @@ func spareOf(b backend.Backend, disk room.Forecast) int64 {
 
 // fits reports whether a file has room for a cost. Values and records may need adjacent pages,
 // which only the end of the file is sure to have.
-func fits(b backend.Backend, disk room.Forecast, c cost) bool {
+func fits(b backend.Backend, disk diskspace.Forecast, c cost) bool {
 	return spareOf(b, disk) >= leastSpare+pageFactor*c.total() &&
 		disk.Limit-b.Size() >= pageFactor*(c.values+c.records)
 }

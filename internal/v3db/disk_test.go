@@ -9,25 +9,25 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
 
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 )
 
 // TestEntriesWaitForRoom: without room on the disk an entry waits until there is some, or until Stop.
 func TestEntriesWaitForRoom(t *testing.T) {
 	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
-	d.forecast = func(size, more int64) room.Forecast { // the disk is full until the member has paused
+	d.forecast = func(size, more int64) diskspace.Forecast { // the disk is full until the member has paused
 		if d.Paused() == nil {
-			return room.Forecast{}
+			return diskspace.Forecast{}
 		}
 		return d.margin.Look(size, more)
 	}
 	if _, _, err := d.Apply(6, 1, entry(t, 6, "k"), true); err != nil || d.Paused() != nil {
 		t.Error(err, d.Paused())
 	}
-	if disk := d.margin.Look(d.backend().Size(), 0); disk.Limit-disk.Free < room.Spare {
+	if disk := d.margin.Look(d.backend().Size(), 0); disk.Limit-disk.Free < diskspace.Spare {
 		t.Errorf("the file has no margin: %+v", disk)
 	}
-	d.forecast = func(int64, int64) room.Forecast { return room.Forecast{} }
+	d.forecast = func(int64, int64) diskspace.Forecast { return diskspace.Forecast{} }
 	d.Stop()
 	if _, _, err := d.Apply(7, 1, entry(t, 7, "k"), true); !errors.Is(err, ErrStopped) {
 		t.Errorf("after Stop: %v", err)

@@ -10,8 +10,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 
+	"pando/internal/host/diskspace"
 	"pando/internal/host/memory"
-	"pando/internal/host/room"
 	"pando/internal/logging/logmark"
 )
 
@@ -46,7 +46,7 @@ func (p *Space) DiskShort() bool {
 	if p.disk.Paused() != nil || (refused != nil && time.Since(*refused) < refusalMemory) {
 		return true
 	}
-	return p.file.IsOpen() && room.Free(filepath.Dir(p.file.path)) < room.LeftByPuts
+	return p.file.IsOpen() && diskspace.Free(filepath.Dir(p.file.path)) < diskspace.LeftByPuts
 }
 
 // reserve keeps room for an entry, if there is some. Entries that make room go on for as
@@ -103,7 +103,7 @@ func (p *Space) shortage(need cost) string {
 		}
 	}
 	disk := p.disk.forecast(size, 0)
-	wanted := room.LeftByPuts + pageFactor*all.total()
+	wanted := diskspace.LeftByPuts + pageFactor*all.total()
 	if disk.Free >= wanted {
 		return ""
 	}
@@ -116,13 +116,13 @@ func (p *Space) shortage(need cost) string {
 
 // Small reports whether the database is so small that a compaction would save nothing of value.
 func (p *Space) Small() bool {
-	return p.file.Size() < smallSize(p.quota, room.Free(p.file.path), memory.OfProcess())
+	return p.file.Size() < smallSize(p.quota, diskspace.Free(p.file.path), memory.OfProcess())
 }
 
 // smallSize is the size up to which a database takes little of its quota, the free disk and the
 // memory. The memory's part is lower, because the index of short keys is larger than their records.
 func smallSize(quota, free int64, limit memory.Limit) int64 {
-	size := min(32<<20, (free-room.LeftByPuts)/8, int64(limit)/32)
+	size := min(32<<20, (free-diskspace.LeftByPuts)/8, int64(limit)/32)
 	if quota > 0 {
 		return min(size, quota/8)
 	}
@@ -152,7 +152,7 @@ func (p *Space) exceed(b backend.Backend, quota, more int64) int64 {
 	}
 	enough := quota - max(more, p.wanted)
 	used := inUse()
-	if used > enough && (p.wanted == 0 || time.Since(p.forced) >= room.LookEvery) {
+	if used > enough && (p.wanted == 0 || time.Since(p.forced) >= diskspace.LookEvery) {
 		p.file.withFile(p.disk.unsaved.save) // no other commit may come while nobody can put anything
 		if p.wanted == 0 {
 			p.file.withFile(func(b backend.Backend) { p.disk.unsaved.settle(b, func() bool { return inUse() <= enough }) })

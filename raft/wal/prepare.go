@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"pando/internal/host/datadir"
+	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 	"pando/internal/wait"
 )
 
@@ -39,7 +39,7 @@ type preparer struct {
 	size  int64
 	retry time.Duration
 
-	reserve room.Reserve
+	reserve diskspace.Reserve
 	ready   chan fsys.File // hands over one file; never closed
 	failed  chan struct{}  // capacity 1: err was set
 	need    chan chan bool // the room is wanted; answered with whether there was any
@@ -183,7 +183,7 @@ func (p *preparer) fill(f fsys.File) error {
 	}
 	allocated := false
 	if inPlace && p.large.Load() {
-		allocated = room.Preallocate(f, p.size)
+		allocated = diskspace.Preallocate(f, p.size)
 	}
 	if allocated {
 		return f.Sync()

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 	"pando/test/harness/must"
 )
 
@@ -39,7 +39,7 @@ func TestOnlySegmentsForSmallEntriesAreZeroed(t *testing.T) {
 	probe, err := fsys.OS.OpenFile(filepath.Join(root, "probe"), os.O_RDWR|os.O_CREATE, 0o600)
 	must.Succeed(t, err)
 	defer probe.Close()
-	canPreallocate := probe.InPlace() && room.Preallocate(probe, segment)
+	canPreallocate := probe.InPlace() && diskspace.Preallocate(probe, segment)
 
 	disk := &countingFS{FS: fsys.OS}
 	w, err := Create(disk, filepath.Join(root, "wal"), testMetadata, Options{SegmentSize: segment, Inline: true})

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/monitoring/expiry"
+	"pando/internal/monitoring/certexpiry"
 	"pando/internal/monitoring/metrics"
 	"pando/internal/wait"
 )
@@ -22,9 +22,9 @@ func (p *Ports) ReviewCertificates() (all []metrics.Certificate) {
 	if p.cfg.SelfManaged() {
 		issued = p.enrollment.CertificateEnds()
 	} else {
-		inUse = slices.Concat(inUse, p.clients.shown(expiry.Server), p.peers.shown(expiry.Member))
+		inUse = slices.Concat(inUse, p.clients.shown(certexpiry.Server), p.peers.shown(certexpiry.Member))
 	}
-	list := expiry.Earliest(inUse, issued)
+	list := certexpiry.Earliest(inUse, issued)
 	p.warnings.Log(p.log, list)
 	for _, e := range list {
 		all = append(all, e.Certificate)
@@ -55,14 +55,14 @@ func (p *Ports) keepReviewingCertificates() {
 
 // shown lists the port's certificates and their CAs. A proxy has no peer listener, but shows the peer
 // certificate to the members.
-func (at *port) shown(kind string) (all []expiry.Entry) {
+func (at *port) shown(kind string) (all []certexpiry.Entry) {
 	if len(at.listeners) > 0 && !at.anySecure() {
 		return nil
 	}
 	pairs, trusted := at.certs.InUse()
 	for _, pair := range pairs {
 		if chain, err := x509.ParseCertificates(slices.Concat(pair.Certificate...)); err == nil {
-			all = append(all, expiry.Chain(kind, chain, trusted)...)
+			all = append(all, certexpiry.Chain(kind, chain, trusted)...)
 		}
 	}
 	return all
@@ -73,7 +73,7 @@ func (p *Ports) noteCertificate(conn *limitedConn, verified [][]*x509.Certificat
 	var chain []*x509.Certificate
 	if refused, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		_, trusted := p.clients.certs.InUse()
-		chain = expiry.Expired(refused.UnverifiedCertificates, trusted)
+		chain = certexpiry.Expired(refused.UnverifiedCertificates, trusted)
 	} else if err == nil && len(verified) > 0 {
 		chain = verified[0]
 	}

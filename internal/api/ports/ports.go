@@ -16,7 +16,7 @@ import (
 	"pando/internal/api/httpserver"
 	"pando/internal/host"
 	"pando/internal/logging/seldom"
-	"pando/internal/monitoring/expiry"
+	"pando/internal/monitoring/certexpiry"
 	"pando/internal/network/tlsconfig"
 	"pando/raft/transport"
 )
@@ -51,8 +51,8 @@ type Ports struct {
 	restrictions Restrictions // set before the first handshake
 	enrollment   Enrollment   // likewise
 
-	presented expiry.Clients
-	warnings  expiry.Warnings
+	presented certexpiry.Clients
+	warnings  certexpiry.Warnings
 	strays    seldom.Limiter
 
 	clients, peers, metrics port

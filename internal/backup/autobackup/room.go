@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 )
 
 const (
@@ -20,12 +20,12 @@ const (
 
 // reserve is how many bytes backups leave free on the member's disk. The next snapshot, or a
 // defragmentation, needs about as much as a backup.
-func (s *Schedule) reserve() int64 { return room.LeftByBackups + s.size }
+func (s *Schedule) reserve() int64 { return diskspace.LeftByBackups + s.size }
 
 // free is the room on the backups' disk, if the member's data or log is on the same one.
 func (s *Schedule) free() (bytes int64, shared bool) {
 	o := &s.options
-	if !room.SameDisk(o.Dir, o.DataDir) && !room.SameDisk(o.Dir, o.WALDir) {
+	if !diskspace.SameDisk(o.Dir, o.DataDir) && !diskspace.SameDisk(o.Dir, o.WALDir) {
 		return 0, false
 	}
 	bytes, err := s.freeIn(o.Dir)

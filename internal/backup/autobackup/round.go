@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/backup"
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 	"pando/snapshot"
 )
 
@@ -120,7 +120,7 @@ func (s *Schedule) write(ctx context.Context, in series, path string) (found *ba
 		return nil, err
 	}
 	err = backup.WriteDurably(path, func(w io.Writer) error {
-		if _, err := io.Copy(&writer{to: w, check: func() error { return s.checkRoom(room.LeftByBackups) }}, image); err != nil {
+		if _, err := io.Copy(&writer{to: w, check: func() error { return s.checkRoom(diskspace.LeftByBackups) }}, image); err != nil {
 			return err
 		}
 		file := w.(io.ReadSeeker)

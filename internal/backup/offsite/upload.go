@@ -9,7 +9,7 @@ import (
 	"io"
 	"os"
 
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 )
 
 // errBroken is the class of errors after which a chain cannot be continued.
@@ -52,9 +52,9 @@ func (u *upload) Write(b []byte) (int, error) {
 
 // checkRoom fails if a large upload takes room that the member's log needs.
 func (u *upload) checkRoom() error {
-	if u.size > 1<<20 && room.Free(u.dir) < room.LeftByBackups {
+	if u.size > 1<<20 && diskspace.Free(u.dir) < diskspace.LeftByBackups {
 		return fmt.Errorf("%s has no room for a copy of the upload: %d MiB are kept free for the log",
-			u.dir, room.LeftByBackups>>20)
+			u.dir, diskspace.LeftByBackups>>20)
 	}
 	return nil
 }

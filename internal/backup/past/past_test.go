@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 	"pando/internal/member/machine"
 	"pando/internal/network/peer"
 	"pando/internal/security/budget"
@@ -206,7 +206,7 @@ func TestPrune(t *testing.T) {
 	}{
 		"an hour, with few snapshots": {1 << 30, 1 << 40, "snap 500 700 900, wal 500 600 700 800 900"},
 		"the bound":                   {50 << 20, 1 << 40, "snap 700 900, wal 700 800 900"},
-		"a disk that fills up":        {1 << 30, room.LeftByPast - 120<<20, "snap 900, wal 900"},
+		"a disk that fills up":        {1 << 30, diskspace.LeftByPast - 120<<20, "snap 900, wal 900"},
 		"a full disk":                 {1 << 30, 0, "snap, wal"},
 		"none":                        {0, 1 << 40, "snap, wal"},
 	} {

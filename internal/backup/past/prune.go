@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 )
 
 const (
@@ -79,7 +79,7 @@ func (r *pruner) prune(p *Past) (left bool) {
 // room is how many bytes the past may take, if it takes so many now. It leaves half of what it could
 // get, so that a disk which fills up is noticed in time.
 func (p *Past) room(s stock, used int64) int64 {
-	reserve := int64(room.LeftByPast)
+	reserve := int64(diskspace.LeftByPast)
 	if n := len(s.snapshots); n > 0 {
 		reserve += 2 * s.snapshots[n-1].size
 	}

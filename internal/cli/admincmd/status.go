@@ -18,14 +18,14 @@ import (
 	"pando/internal/cli/survey"
 	"pando/internal/cluster/status/overview"
 	"pando/internal/monitoring/audit"
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 )
 
 // statusReport is the JSON of `pando status`.
 type statusReport struct {
 	*overview.Cluster
-	Recent     []recent.Entry `json:"recent"`
-	RecentGaps []audit.Gap    `json:"recentGaps"`
+	Recent     []warnings.Entry `json:"recent"`
+	RecentGaps []audit.Gap      `json:"recentGaps"`
 }
 
 // Status prints the members, their recent warnings and the cluster's problems.
@@ -36,7 +36,7 @@ func Status(f *flags.Set) session.Action {
 
 // showStatus prints a JSON result after any failure, as cluster-health does.
 func showStatus(ctx context.Context, s *session.Session, since string) error {
-	cluster, warnings, err := takeSurvey(ctx, s, cmp.Or(since, briefSpan))
+	cluster, timeline, err := takeSurvey(ctx, s, cmp.Or(since, briefSpan))
 	if err != nil {
 		unknown := overview.Cluster{Members: []overview.Member{}}
 		unknown.Notes = []overview.Problem{}
@@ -44,15 +44,15 @@ func showStatus(ctx context.Context, s *session.Session, since string) error {
 			Text: "The cluster cannot be asked",
 			Help: console.WithoutPasswords(s.Describe(err)), Page: "reference/troubleshooting.md",
 		}}
-		return cmp.Or(err, s.Show(statusReport{&unknown, []recent.Entry{}, []audit.Gap{}}, func() {}))
+		return cmp.Or(err, s.Show(statusReport{&unknown, []warnings.Entry{}, []audit.Gap{}}, func() {}))
 	}
 	if cluster.Self == "" {
 		s.Warn("the server is etcd, has --ui off or needs a longer --timeout, so disks, backups, clocks and sites are not checked")
 	}
-	err = s.Show(statusReport{cluster, warnings.Recent, warnings.Gaps}, func() {
+	err = s.Show(statusReport{cluster, timeline.Recent, timeline.Gaps}, func() {
 		printStatusTable(s.Console, cluster)
 		printSummary(s.Console, cluster)
-		listed := printWarnings(s.Console, warnings, since)
+		listed := printWarnings(s.Console, timeline, since)
 		if listed && cluster.Healthy { // a problem begins with a blank line anyway
 			fmt.Fprintln(s.Out)
 		}

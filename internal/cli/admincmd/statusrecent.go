@@ -9,7 +9,7 @@ import (
 
 	"pando/internal/cli/console"
 	"pando/internal/monitoring/audit"
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 )
 
 // briefSpan is how far `pando status` looks back without --since.
@@ -18,10 +18,10 @@ const briefSpan = "1h"
 // printWarnings prints the members' recent warnings after a blank line, and reports whether there was
 // anything to print. since is "" without --since.
 func printWarnings(con *console.Console, list audit.Warnings, since string) bool {
-	lines := recent.Lines(list.Recent)
+	lines := warnings.Lines(list.Recent)
 	shown := lines
 	if since == "" {
-		shown = recent.Brief(lines)
+		shown = warnings.Brief(lines)
 	}
 	switch {
 	case len(shown) > 0:
@@ -63,7 +63,7 @@ func describeSince(since string) string {
 
 var levelMarks = map[string]string{"warn": "WARN", "error": "ERROR"}
 
-func printEntries(con *console.Console, entries []recent.Entry) {
+func printEntries(con *console.Console, entries []warnings.Entry) {
 	table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
 	for _, e := range entries {
 		when, text := timeOfDay(e.First, time.Now()), e.Message

@@ -23,7 +23,7 @@ import (
 	"pando/internal/logging/seldom"
 	"pando/internal/member/refusals"
 	"pando/internal/monitoring/audit"
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
@@ -33,14 +33,14 @@ import (
 type witness struct {
 	file     string
 	log      *zap.Logger
-	list     *recent.List
+	list     *warnings.List
 	refusals refusals.Log
 	expiries seldom.Limiter
 }
 
 func newWitness(t *testing.T) *witness {
 	w := &witness{file: filepath.Join(t.TempDir(), "warnings")}
-	w.log, w.list = recent.Attach(zap.NewNop())
+	w.log, w.list = warnings.Attach(zap.NewNop())
 	return w
 }
 
@@ -63,7 +63,7 @@ func (w *witness) crash() {
 	old := w.list
 	old.StartSaving(fsys.OS, w.file, w.log)
 	synctest.Wait()
-	w.log, w.list = recent.Attach(zap.NewNop())
+	w.log, w.list = warnings.Attach(zap.NewNop())
 	w.list.StartSaving(fsys.OS, w.file, w.log)
 	w.list.StopSaving(nil)
 	old.StopSaving(nil)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"pando/internal/cluster/status/overview"
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 	"pando/internal/wait"
 	"pando/store"
 	"pando/store/compat"
@@ -43,6 +43,6 @@ func (r *Reporter) hasMoreRoom(other *overview.Status) bool {
 		return true
 	}
 	const margin = 1 << 20 // members may share one disk
-	own := room.Free(r.Member.Config.DataDir, r.Member.Config.WALDir)
-	return *other.DiskFree > max(own, room.LeftByPuts)+margin
+	own := diskspace.Free(r.Member.Config.DataDir, r.Member.Config.WALDir)
+	return *other.DiskFree > max(own, diskspace.LeftByPuts)+margin
 }

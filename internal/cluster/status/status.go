@@ -26,10 +26,10 @@ import (
 	"pando/internal/cluster/integrity/consistency"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 	"pando/internal/member"
 	"pando/internal/member/clock"
-	"pando/internal/member/links"
+	"pando/internal/member/peerconn"
 	"pando/internal/member/v3gate"
 	"pando/internal/monitoring/metrics"
 	"pando/internal/network/peer"
@@ -47,7 +47,7 @@ import (
 type Sources struct {
 	Member   *member.Member
 	Clock    *clock.Clock
-	Links    *links.Links
+	Links    *peerconn.Links
 	Peers    peer.Network
 	Gate     *v3gate.Gate
 	Guard    *access.Guard
@@ -60,7 +60,7 @@ type Sources struct {
 	Ports    Ports
 	Budget   *budget.Budget
 	Files    func() (missing, damaged bool)
-	// EarlierCluster is rollcall.Lookout.EarlierCluster.
+	// EarlierCluster is rollcall.EarlierClusterWatch.EarlierCluster.
 	EarlierCluster func() string
 }
 
@@ -158,7 +158,7 @@ func (r *Reporter) status() overview.Status {
 	st := r.Member.Status()
 	now := overview.Status{
 		Version: config.Version, Applied: st.Applied,
-		DiskFree: new(room.Free(r.Member.Config.DataDir, r.Member.Config.WALDir)), DiskFull: st.DiskFull,
+		DiskFree: new(diskspace.Free(r.Member.Config.DataDir, r.Member.Config.WALDir)), DiskFull: st.DiskFull,
 	}
 	now.ID, now.Certificate = raft.FormatID(st.MemberID), r.certificateStatus()
 	if r.Backups != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pando/internal/cluster/integrity/consistency"
-	"pando/internal/member/links"
+	"pando/internal/member/peerconn"
 	"pando/internal/member/v3gate"
 	"pando/internal/monitoring/metrics"
 	"pando/internal/network/peer"
@@ -22,7 +22,7 @@ func reporterOf(t *testing.T, m *inprocess.Member) *Reporter {
 	checker := consistency.New(consistency.Options{DataDir: m.Config.DataDir, Election: time.Millisecond, Logger: m.Log})
 	t.Cleanup(checker.Close)
 	return New(Sources{
-		Member: m.Member, Links: links.New(m.Member, nil), Peers: m.Peers, Checker: checker,
+		Member: m.Member, Links: peerconn.New(m.Member, nil), Peers: m.Peers, Checker: checker,
 		Gate: v3gate.New(t.Context(), m.Member, m.Peers, m.Peers), Guard: access.New(access.Options{Member: m}),
 		Ports: plainPorts{}, Budget: budget.New(budget.Options{}), Files: func() (_, _ bool) { return false, false },
 		EarlierCluster: func() string { return "" },

@@ -1,7 +1,7 @@
 // Package seldom limits the log lines that clients, strangers or retries can cause at any rate.
 //
 // Frequent lines never displace rare ones. The lines of a topic form groups, by their user or by
-// their key's top directory, and the largest group is the first to run out of room. Package recent
+// their key's top directory, and the largest group is the first to run out of room. Package warnings
 // applies the same rule to the lines that have been logged.
 package seldom
 

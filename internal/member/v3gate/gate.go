@@ -176,7 +176,7 @@ func (g *Gate) awaitCapable(ctx context.Context) error {
 // A placeholder is an ordinary write, so Pando 1.0 comes to the same verdict on the opening entry.
 // Whatever starts in that place cannot diverge in silence. The cluster keeps to the rules of the
 // placeholder's level, a Pando without the v3 API stops at the opening entry, and an etcd is sent no
-// entries (see package links).
+// entries (see package peerconn).
 func (g *Gate) reserveAbsent(ctx context.Context) {
 	level := compat.Placeholder(g.m.Config.SelfManaged())
 	for _, m := range g.m.View().Members() {

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"sync"
 
+	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 )
 
 const (
@@ -158,7 +158,7 @@ func (f *files) begin(from Position) error {
 		return err
 	}
 	err := f.fs.MkdirAll(f.dir, 0o700)
-	if err == nil && room.Free(f.dir) < room.LeftByAudit && len(f.all) > 1 {
+	if err == nil && diskspace.Free(f.dir) < diskspace.LeftByAudit && len(f.all) > 1 {
 		err = f.remove(0)
 	}
 	if err != nil {

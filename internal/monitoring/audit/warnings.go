@@ -10,22 +10,22 @@ import (
 
 	"pando/config/duration"
 	"pando/internal/host"
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 	"pando/internal/network/peer"
 )
 
 // Warnings are the recent warnings of a cluster's members, oldest first.
 type Warnings struct {
-	Recent []recent.Entry `json:"recent"`
-	Gaps   []Gap          `json:"gaps"`
+	Recent []warnings.Entry `json:"recent"`
+	Gaps   []Gap            `json:"gaps"`
 	// Lines and Brief are Recent as the page shows it. A list of a single member has neither.
-	Lines []recent.Entry `json:"lines,omitzero"`
-	Brief []recent.Entry `json:"brief,omitzero"`
+	Lines []warnings.Entry `json:"lines,omitzero"`
+	Brief []warnings.Entry `json:"brief,omitzero"`
 }
 
 // WarningSource has this member's own warnings.
 type WarningSource struct {
-	List *recent.List
+	List *warnings.List
 	Name string // of the member; the cluster knows it only after a first quorum
 	// Forming reports whether the member has no data, and still waits for its first leader.
 	Forming func() bool
@@ -38,8 +38,8 @@ type warningsQuery struct {
 }
 
 type warningsPage struct {
-	Entries []recent.Entry `json:"entries"`
-	Next    uint64         `json:"next"` // warningsQuery.From for the next page; 0 after the last page
+	Entries []warnings.Entry `json:"entries"`
+	Next    uint64           `json:"next"` // warningsQuery.From for the next page; 0 after the last page
 }
 
 // ParseSince reads a time in RFC 3339, or a duration before now. The error completes a sentence that
@@ -78,19 +78,19 @@ func (c *Cluster) Warnings(ctx context.Context, since string, only uint64) Warni
 		return Warnings{Recent: entries}
 	})...)
 	if only == 0 {
-		all.Lines = recent.Lines(all.Recent)
-		all.Brief = recent.Brief(all.Lines)
+		all.Lines = warnings.Lines(all.Recent)
+		all.Brief = warnings.Brief(all.Lines)
 	}
 	return all
 }
 
 // MergeWarnings joins the lists of different members. Recent and Gaps are never nil.
 func MergeWarnings(lists ...Warnings) Warnings {
-	all := Warnings{Recent: []recent.Entry{}, Gaps: []Gap{}}
+	all := Warnings{Recent: []warnings.Entry{}, Gaps: []Gap{}}
 	for _, list := range lists {
 		all.Recent, all.Gaps = append(all.Recent, list.Recent...), append(all.Gaps, list.Gaps...)
 	}
-	recent.Sort(all.Recent)
+	warnings.Sort(all.Recent)
 	return all
 }
 
@@ -104,12 +104,12 @@ func (c *Cluster) EarlyWarnings(since string, only uint64) (Warnings, bool) {
 	if only != 0 && only != c.member.MemberID() {
 		return MergeWarnings(Warnings{Gaps: []Gap{MissingWarnings(nameOf("", only), ErrSilent)}}), true
 	}
-	entries := slices.DeleteFunc(c.Own.since(since), func(e recent.Entry) bool { return !e.Public() })
+	entries := slices.DeleteFunc(c.Own.since(since), func(e warnings.Entry) bool { return !e.Public() })
 	return MergeWarnings(Warnings{Recent: entries}), true
 }
 
 // warningsOf reads all pages of a member.
-func (c *Cluster) warningsOf(ctx context.Context, id uint64, q question, since string) (all []recent.Entry, _ error) {
+func (c *Cluster) warningsOf(ctx context.Context, id uint64, q question, since string) (all []warnings.Entry, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	q.Top, q.Warnings = true, &warningsQuery{Since: since}
@@ -122,14 +122,14 @@ func (c *Cluster) warningsOf(ctx context.Context, id uint64, q question, since s
 			return nil, ErrNoRecords
 		}
 		all = append(all, r.Warnings.Entries...)
-		if r.Warnings.Next == 0 || len(all) >= recent.MaxEntries {
+		if r.Warnings.Next == 0 || len(all) >= warnings.MaxEntries {
 			return all, nil
 		}
 		q.Warnings.From = r.Warnings.Next
 	}
 }
 
-func (s WarningSource) since(text string) []recent.Entry {
+func (s WarningSource) since(text string) []warnings.Entry {
 	since, _ := ParseSince(text, host.Now()) // the member that took the request has checked the text
 	entries := s.List.Since(since)
 	for i := range entries {
@@ -140,7 +140,7 @@ func (s WarningSource) since(text string) []recent.Entry {
 
 // page returns as many entries as fit into one response to a peer.
 func (s WarningSource) page(q warningsQuery) *warningsPage {
-	entries := slices.DeleteFunc(s.since(q.Since), func(e recent.Entry) bool { return e.Serial < q.From })
+	entries := slices.DeleteFunc(s.since(q.Since), func(e warnings.Entry) bool { return e.Serial < q.From })
 	n := fitting(entries)
 	if n == len(entries) {
 		return &warningsPage{Entries: entries}

@@ -20,7 +20,7 @@ const (
 	Login
 )
 
-// These costs need a place. Calls to other members are bounded once more by links.Port.
+// These costs need a place. Calls to other members are bounded once more by peerconn.Port.
 const (
 	// Search is Cheap, unless it walks a large directory and sends little of it.
 	Search Cost = Login + 1 + iota

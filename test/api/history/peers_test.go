@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 	"pando/test/harness/cluster"
 	"pando/test/harness/hosts"
 	"pando/test/harness/must"
@@ -80,11 +80,11 @@ func BenchmarkFullTimeline(b *testing.B) {
 	c := cluster.Start(b, cluster.Options{Size: 5, Direct: true})
 	c.StopAll()
 	for n, m := range c.Members() {
-		var entries []recent.Entry
-		for i := range recent.MaxEntries / 2 {
+		var entries []warnings.Entry
+		for i := range warnings.MaxEntries / 2 {
 			entries = append(entries,
-				recent.Entry{Message: "the disk is slow", Details: fmt.Sprintf("took=%d%dms", n, i)},
-				recent.Entry{Message: "wrong password", Details: fmt.Sprintf("user=app from=10.0.%d.%d", n, i), Clients: true})
+				warnings.Entry{Message: "the disk is slow", Details: fmt.Sprintf("took=%d%dms", n, i)},
+				warnings.Entry{Message: "wrong password", Details: fmt.Sprintf("user=app from=10.0.%d.%d", n, i), Clients: true})
 		}
 		plantWarnings(b, m.Dir, time.Now().Add(-time.Minute), entries...)
 	}

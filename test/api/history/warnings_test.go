@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
@@ -50,7 +50,7 @@ func lacks(t *testing.T, out string, texts ...string) {
 func warningsFile(dir string) string { return filepath.Join(dir, "member", "warnings") }
 
 // plantWarnings gives a stopped member a list as if it had logged the lines at a time.
-func plantWarnings(t testing.TB, dir string, at time.Time, entries ...recent.Entry) {
+func plantWarnings(t testing.TB, dir string, at time.Time, entries ...warnings.Entry) {
 	var text []byte
 	for _, e := range entries {
 		e.First, e.Last, e.Count, e.Level = at, at, 1, "warn"
@@ -101,7 +101,7 @@ func TestStartsAndOldWarningsNeedSince(t *testing.T) {
 	s := server.Start(t, server.Options{})
 	server.Until(t, "a run without a warning about the busy machine", func() bool {
 		must.Succeed(t, s.Stop())
-		plantWarnings(t, s.Dir, time.Now().Add(-30*time.Hour), recent.Entry{Message: "yesterday"})
+		plantWarnings(t, s.Dir, time.Now().Add(-30*time.Hour), warnings.Entry{Message: "yesterday"})
 		s = server.Start(t, server.Options{Dir: s.Dir})
 		return !strings.Contains(user{t: t, endpoint: s.Endpoint}.status("", "No problems"), "In the last")
 	})
@@ -117,9 +117,9 @@ func TestWarningsOfAllMembers(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Size: 3})
 	m := c.Members()
 	m[1].Stop()
-	planted := []recent.Entry{{Message: "the oldest, about a member"}}
+	planted := []warnings.Entry{{Message: "the oldest, about a member"}}
 	for i := range 200 { // several pages
-		planted = append(planted, recent.Entry{Message: fmt.Sprint("planted ", i), Details: strings.Repeat("<", 200), Clients: true})
+		planted = append(planted, warnings.Entry{Message: fmt.Sprint("planted ", i), Details: strings.Repeat("<", 200), Clients: true})
 	}
 	plantWarnings(t, m[1].Dir, time.Now().Add(-time.Minute), planted...)
 	m[1].Start()
@@ -153,7 +153,7 @@ func TestWarningsBeforeTheFirstQuorum(t *testing.T) {
 	m.Launch()
 	at(t, m).status("--since 1h", "m0 +starting Pando")
 	m.Stop()
-	plantWarnings(t, m.Dir, time.Now(), recent.Entry{Message: "planted warning"}, recent.Entry{Message: "planted event", Routine: true})
+	plantWarnings(t, m.Dir, time.Now(), warnings.Entry{Message: "planted warning"}, warnings.Entry{Message: "planted event", Routine: true})
 	m.Launch()
 	lacks(t, at(t, m).status("--since 1h", "m0 +m1 cannot be reached yet"), "planted")
 	c.Members()[1].Launch()

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/monitoring/recent"
+	"pando/internal/monitoring/warnings"
 	"pando/test/harness/certs"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
@@ -107,9 +107,9 @@ func (d day) work() {
 }
 
 // timeline returns the entries of all members.
-func (d day) timeline() []recent.Entry {
+func (d day) timeline() []warnings.Entry {
 	var list struct {
-		Recent []recent.Entry
+		Recent []warnings.Entry
 		Gaps   []any
 	}
 	server.Eventually(d.t, "every member gives its list", func() error {

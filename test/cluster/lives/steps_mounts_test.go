@@ -14,7 +14,7 @@ import (
 
 	"pando/config"
 	"pando/internal/host/datadir"
-	"pando/internal/host/room"
+	"pando/internal/host/diskspace"
 	"pando/test/harness/cluster/history"
 	"pando/test/harness/hosts"
 )
@@ -26,7 +26,7 @@ const (
 )
 
 // tightRoom is what v3 puts need, and little more than three log files.
-const tightRoom = room.LeftByPuts + 28<<20
+const tightRoom = diskspace.LeftByPuts + 28<<20
 
 // mountPatience is that of package rollcall. The disks take longer only on a very busy machine.
 const mountPatience = 12 * time.Second

@@ -11,9 +11,9 @@ import (
 	"sync"
 
 	"pando/internal/host/datadir"
+	"pando/internal/host/diskspace"
 	"pando/internal/host/durable"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 	"pando/internal/v3db"
 	"pando/raft/wal"
 	"pando/snapshot"
@@ -194,7 +194,7 @@ func (c *copies) crowded() bool {
 			underWay += info.Size()
 		}
 	}
-	return c.free(c.member()) < room.LeftByCopies+max(0, tree+database-underWay)
+	return c.free(c.member()) < diskspace.LeftByCopies+max(0, tree+database-underWay)
 }
 
 // prune keeps the newest copy, and the first one of each of the last terms. Later ones of a term have

@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
 	"pando/internal/host/fsys/fsystest"
-	"pando/internal/host/room"
 	"pando/internal/v3db"
 	"pando/store"
 	"pando/store/share"
@@ -34,7 +34,7 @@ func must(t *testing.T, err error) {
 func newCopies(t *testing.T) *copies {
 	c := &copies{
 		disk: fsys.OS, dataDir: t.TempDir(), walDir: t.TempDir(), database: new(v3db.Database),
-		free: room.Free, link: os.Link,
+		free: diskspace.Free, link: os.Link,
 	}
 	must(t, os.MkdirAll(c.member("snap"), 0o700))
 	fill(t, filepath.Join(c.walDir, segmentName))
@@ -144,7 +144,7 @@ func TestCopiesLeaveRoomForOneSnapshot(t *testing.T) {
 	needs := func(bytes int64) {
 		t.Helper()
 		for spare, want := range map[int64]bool{bytes: false, bytes - 1: true} {
-			c.free = func(...string) int64 { return room.LeftByCopies + spare }
+			c.free = func(...string) int64 { return diskspace.LeftByCopies + spare }
 			if c.crowded() != want {
 				t.Errorf("with %d bytes to spare, crowded is not %v", spare, want)
 			}

@@ -26,8 +26,8 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host/datadir"
+	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 	"pando/internal/network/peer"
 	"pando/internal/v3db"
 	"pando/internal/wait"
@@ -75,7 +75,7 @@ type Detector struct {
 func New(o Options) *Detector {
 	d := &Detector{o: o, added: make(chan struct{}, 1), compared: make(chan struct{}), copies: &copies{
 		disk: o.FS, dataDir: o.DataDir, walDir: o.WALDir, database: o.Database,
-		free: room.Free, link: os.Link,
+		free: diskspace.Free, link: os.Link,
 	}}
 	d.copies.removeUnfinished()
 	route.Handle(o.Peers, d.answer)
@@ -126,7 +126,7 @@ func (d *Detector) Received(outcome error) {
 // Run removes copies whose room the member needs, until ctx ends. It sleeps while there are none.
 func (d *Detector) Run(ctx context.Context) {
 	for len(d.copies.list()) > 0 || wait.For(ctx, d.added) {
-		if !wait.Beat(ctx, room.LookEvery) {
+		if !wait.Beat(ctx, diskspace.LookEvery) {
 			return
 		}
 		if d.copies.crowded() {

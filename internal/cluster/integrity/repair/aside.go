@@ -11,9 +11,9 @@ import (
 	"syscall"
 
 	"pando/internal/host/datadir"
+	"pando/internal/host/diskspace"
 	"pando/internal/host/durable"
 	"pando/internal/host/fsys"
-	"pando/internal/host/room"
 	"pando/raft"
 	"pando/raft/wal"
 )
@@ -64,11 +64,11 @@ func (f Files) CheckRoom() error {
 	snap := f.member(datadir.Snap)
 	state, log := f.largest(snap, datadir.Database)+f.largest(snap, ".snap"), f.largest(f.walDir, ".wal")
 	needs := map[string]int64{snap: state, f.walDir: log}
-	if room.SameDisk(snap, f.walDir) {
+	if diskspace.SameDisk(snap, f.walDir) {
 		needs = map[string]int64{snap: state + log}
 	}
 	for dir, need := range needs {
-		if free := room.Free(dir); free < need {
+		if free := diskspace.Free(dir); free < need {
 			return fmt.Errorf("the disk of %s has no room for new files beside the old ones: it has %d MiB free, and needs %d",
 				dir, free>>20, need>>20+1)
 		}

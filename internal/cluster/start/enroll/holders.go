@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/monitoring/expiry"
+	"pando/internal/monitoring/certexpiry"
 	"pando/internal/monitoring/metrics"
 	"pando/internal/security/auth"
 	"pando/internal/security/ca"
@@ -177,9 +177,9 @@ func (s *Service) Holders(v *store.View) []Holder {
 func (s *Service) ClientDue(c *x509.Certificate) time.Time {
 	h, _ := read[Holder](s.o.Member.View(), holderTable, c.Subject.CommonName)
 	if c.NotAfter.After(h.Expires) { // this older certificate was issued for longer
-		return expiry.Due(c.NotAfter, 0)
+		return certexpiry.Due(c.NotAfter, 0)
 	}
-	return expiry.Due(c.NotAfter, time.Duration(h.TTL)*time.Second)
+	return certexpiry.Due(c.NotAfter, time.Duration(h.TTL)*time.Second)
 }
 
 // CertificateEnds lists the member's own certificates, and each user's newest certificate. It omits
@@ -188,13 +188,13 @@ func (s *Service) CertificateEnds() (all []metrics.Certificate) {
 	for pair, end := range s.o.Identity.Ends() {
 		// The member renews these certificates early, so they can have three times the usual notice.
 		// The cap prevents an overflow.
-		due := expiry.Due(end, 3*min(s.o.Identity.start.Config.Enrollment.CertLifetime, 365*24*time.Hour))
+		due := certexpiry.Due(end, 3*min(s.o.Identity.start.Config.Enrollment.CertLifetime, 365*24*time.Hour))
 		all = append(all, metrics.Certificate{Kind: string(pair), Expires: end, Due: due})
 	}
 	for _, h := range s.Holders(s.o.Member.View()) {
 		if !h.Ended && h.Name != auth.RootName {
-			due := expiry.Due(h.Expires, time.Duration(h.TTL)*time.Second)
-			all = append(all, metrics.Certificate{Kind: expiry.Client, User: h.Name, Expires: h.Expires, Due: due})
+			due := certexpiry.Due(h.Expires, time.Duration(h.TTL)*time.Second)
+			all = append(all, metrics.Certificate{Kind: certexpiry.Client, User: h.Name, Expires: h.Expires, Due: due})
 		}
 	}
 	return all

@@ -15,7 +15,7 @@
 //	judge.go    whether the member has to exit, or must not vote
 //	answer.go   the reply to another member's greeting
 //	unknown.go  greeting a sender that the log does not name
-//	lookout.go  how a single server learns of its earlier cluster
+//	earlier.go  how a single server learns of its earlier cluster
 //	oldcopy.go  how a sole voter learns that its cluster has continued without it
 //	report.go   what the log says
 package rollcall

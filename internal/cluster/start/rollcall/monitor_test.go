@@ -10,7 +10,7 @@ import (
 	"pando/internal/host/fsys"
 	"pando/internal/member"
 	"pando/internal/member/changes"
-	"pando/internal/member/links"
+	"pando/internal/member/peerconn"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/test/harness/inprocess"
@@ -24,7 +24,7 @@ func monitorOf(t *testing.T, m *inprocess.Member, hosts inprocess.Hosts) *Monito
 		*member.Member
 		*changes.Changes
 	}{m.Member, changes.New(m.Member, m.Peers, nil)}
-	monitor := New(start, core, links.New(m.Member, start.Mark), hosts.Client(), m.Log)
+	monitor := New(start, core, peerconn.New(m.Member, start.Mark), hosts.Client(), m.Log)
 	hosts[m.Config.Name+".invalid:2380"] = monitor
 	return monitor
 }

@@ -16,27 +16,27 @@ import (
 const oldCopyWindow = time.Minute
 
 // mayBeOldCopy reports whether this server has recently resumed as a sole voter, without being forced.
-func (l *Lookout) mayBeOldCopy() bool {
-	s := l.start
+func (e *EarlierClusterWatch) mayBeOldCopy() bool {
+	s := e.start
 	switch {
 	case s.Empty, s.Mark.FoundedAlone(), s.Mark.Blank():
 		return false
-	case s.Config.ForceNewCluster, s.Journal.KeepsFounding(l.markAtStart):
+	case s.Config.ForceNewCluster, s.Journal.KeepsFounding(e.markAtStart):
 		return false
 	}
-	return votesAlone(l.member) && time.Since(l.replayed) < oldCopyWindow
+	return votesAlone(e.member) && time.Since(e.replayed) < oldCopyWindow
 }
 
 // isOutdatedBy reports whether a reply comes from this server's own cluster, which has continued
 // without this server.
-func (l *Lookout) isOutdatedBy(r peer.Reply) bool {
-	switch self := l.member.Status(); {
+func (e *EarlierClusterWatch) isOutdatedBy(r peer.Reply) bool {
+	switch self := e.member.Status(); {
 	case r.Cluster != self.ClusterID:
 		return false
-	case l.markAtStart != "" && r.Mark != l.markAtStart:
+	case e.markAtStart != "" && r.Mark != e.markAtStart:
 		return false
 	case r.Leader == 0, r.Leader == self.MemberID:
 		return false
 	}
-	return r.Applied > l.start.LastEntry
+	return r.Applied > e.start.LastEntry
 }

@@ -18,7 +18,7 @@ import (
 
 // Each case changes one fact about an old copy or its caller. The server then has to keep serving.
 func TestOldCopyNeedsEverySign(t *testing.T) {
-	var l *Lookout
+	var l *EarlierClusterWatch
 	var r peer.Reply
 	isOldCopy := func() bool { return l.mayBeOldCopy() && l.isOutdatedBy(r) }
 	resumeFounding := func() {
@@ -52,21 +52,21 @@ func TestOldCopyNeedsEverySign(t *testing.T) {
 	}
 }
 
-// resumedAlone returns the Lookout of a sole voter that has just replayed its log.
-func resumedAlone(t *testing.T, lastEntry uint64) *Lookout {
+// resumedAlone returns the EarlierClusterWatch of a sole voter that has just replayed its log.
+func resumedAlone(t *testing.T, lastEntry uint64) *EarlierClusterWatch {
 	cfg := &config.Config{DataDir: t.TempDir()}
 	start := &bootstrap.Start{
 		Config: cfg, LastEntry: lastEntry,
 		Mark: founding.Load(fsys.OS, cfg.DataDir, zap.NewNop()), Journal: repair.OpenJournal(fsys.OS, cfg),
 	}
-	return &Lookout{start: start, member: voting{voters: []uint64{1}}, markAtStart: self.Mark, replayed: time.Now()}
+	return &EarlierClusterWatch{start: start, member: voting{voters: []uint64{1}}, markAtStart: self.Mark, replayed: time.Now()}
 }
 
 // With --init, the flags need not have the address that the member has chosen.
 func TestOldCopyFindsItselfByItsRecordedAddress(t *testing.T) {
 	need.Long(t)
 	m := monitorOf(t, inprocess.Serving(t), inprocess.Hosts{})
-	l := &Lookout{start: m.start, member: m.member}
+	l := &EarlierClusterWatch{start: m.start, member: m.member}
 	for at, want := range map[uint64]bool{inprocess.First: true, 3: false} {
 		listed := peer.Member{ID: at, Name: m.cfg.Name, PeerURLs: inprocess.URLs(at), ClientURLs: m.cfg.AdvertiseClient}
 		if got := l.isListedIn(peer.Reply{Members: []peer.Member{listed, {ID: 2}}}); got != want {
