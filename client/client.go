@@ -237,16 +237,16 @@ func (r *reply) Close() error {
 func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 	var failures []error
 	endpoints := c.targets()
-	for i, endpoint := range endpoints {
+	for i, next := range endpoints {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		resp, sent, err := c.try(ctx, endpoint, r)
+		resp, sent, err := c.try(ctx, next, r)
 		if err == nil && !r.goesElsewhere(resp, i == len(endpoints)-1) {
 			if resp.verdict == verdict.Unknown {
-				c.failed(endpoint.url)
+				c.failed(next.url)
 			} else {
-				c.answered(endpoint.url)
+				c.answered(next.url)
 			}
 			return resp, nil
 		}
@@ -255,9 +255,9 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 			sent = false // it said so
 		}
 		if sent && !r.safe() {
-			c.failed(endpoint.url)
+			c.failed(next.url)
 			err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err) // which names the endpoint
-			return nil, doubt.MarkIfTracked(ctx, cmp.Or(context.Cause(ctx), err))
+			return nil, doubt.MarkInDoubtIfTracked(ctx, cmp.Or(context.Cause(ctx), err))
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -284,13 +284,13 @@ func (r *request) goesElsewhere(resp *reply, last bool) bool {
 // judge says what a response proves, and remembers the routes that members serve.
 func (c *Client) judge(r request, resp *http.Response) verdict.Verdict {
 	route, _, _ := strings.Cut(strings.TrimPrefix(r.path, "/v2/"), "/")
-	seen := verdict.Peek(resp)
+	seen := verdict.PeekResponse(resp)
 	seen.Read = r.safe()
 	_, seen.Served = c.served.Load(route)
 	if !seen.Served && !r.recent && seen.FromMember() {
 		c.served.Store(route, true)
 	}
-	return verdict.Of(seen)
+	return verdict.VerdictOf(seen)
 }
 
 // errNoAnswer is why an attempt is given up that takes longer than Config.Timeout.

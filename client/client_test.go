@@ -35,7 +35,7 @@ func status(code int) behaviour {
 // cuts reads the request and closes the connection.
 func cuts(http.ResponseWriter) { panic(http.ErrAbortHandler) }
 
-func endpoint(t *testing.T, b behaviour) (url string, asked *atomic.Int32) {
+func fakeEndpoint(t *testing.T, b behaviour) (url string, asked *atomic.Int32) {
 	asked = new(atomic.Int32)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked.Add(1)
@@ -73,9 +73,9 @@ func TestAnotherEndpoint(t *testing.T) {
 			for _, write := range []bool{false, true} {
 				first := refused(t)
 				if c.first != nil {
-					first, _ = endpoint(t, c.first)
+					first, _ = fakeEndpoint(t, c.first)
 				}
-				second, asked := endpoint(t, answers)
+				second, asked := fakeEndpoint(t, answers)
 				cl, err := client.New(client.Config{Endpoints: []string{first, second}})
 				if err != nil {
 					t.Fatal(err)
@@ -109,7 +109,7 @@ func TestSilentEndpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	second, _ := endpoint(t, answers)
+	second, _ := fakeEndpoint(t, answers)
 	timing.Outrun(t, 100*time.Millisecond, func(timer *timing.Timer) error {
 		cl, err := client.New(client.Config{Endpoints: []string{l.Addr().String(), second}, Timeout: timer.Length})
 		if err != nil {
@@ -167,7 +167,7 @@ func TestEndpointSpellings(t *testing.T) {
 
 // TestErrors: what the server says arrives in the form of etcd's client.
 func TestErrors(t *testing.T) {
-	url, _ := endpoint(t, func(w http.ResponseWriter) {
+	url, _ := fakeEndpoint(t, func(w http.ResponseWriter) {
 		w.WriteHeader(http.StatusNotFound)
 		io.WriteString(w, `{"errorCode":100,"message":"Key not found","cause":"/k","index":9}`)
 	})
@@ -183,8 +183,8 @@ func TestErrors(t *testing.T) {
 
 func TestNextWriteAvoidsAnEndpointThatLeftOneInDoubt(t *testing.T) {
 	for _, fails := range []behaviour{cuts, status(http.StatusInternalServerError)} {
-		bad, _ := endpoint(t, fails)
-		good, _ := endpoint(t, answers)
+		bad, _ := fakeEndpoint(t, fails)
+		good, _ := fakeEndpoint(t, answers)
 		c, err := client.New(client.Config{Endpoints: []string{bad, good}, Timeout: time.Minute})
 		if err != nil {
 			t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 )
 
 func TestUnknownOutcomes(t *testing.T) {
-	ctx := doubt.Track(t.Context(), new(atomic.Bool))
+	ctx := doubt.TrackDoubt(t.Context(), new(atomic.Bool))
 	for name, row := range map[string]struct {
 		answer  behaviour
 		unknown bool
@@ -26,7 +26,7 @@ func TestUnknownOutcomes(t *testing.T) {
 		"not taken":           {status(503), false},
 		"refused":             {status(412), false},
 	} {
-		url, _ := endpoint(t, row.answer)
+		url, _ := fakeEndpoint(t, row.answer)
 		c, _ := client.New(client.Config{Endpoints: []string{url}, Timeout: time.Minute})
 		_, set := c.Set(ctx, "/k", "v", client.SetOptions{})
 		_, txn := c.Txn(ctx, client.Op{Method: "PUT", Key: "/k"})
@@ -43,9 +43,9 @@ func TestUnknownOutcomes(t *testing.T) {
 }
 
 func TestACanceledWriteHasAnUnknownOutcome(t *testing.T) {
-	ctx, cancel := context.WithCancel(doubt.Track(t.Context(), new(atomic.Bool)))
+	ctx, cancel := context.WithCancel(doubt.TrackDoubt(t.Context(), new(atomic.Bool)))
 	defer cancel()
-	url, _ := endpoint(t, func(http.ResponseWriter) {
+	url, _ := fakeEndpoint(t, func(http.ResponseWriter) {
 		cancel()
 		<-t.Context().Done()
 	})
@@ -57,7 +57,7 @@ func TestACanceledWriteHasAnUnknownOutcome(t *testing.T) {
 }
 
 func TestOtherProgramsGetTheServersErrorUnwrapped(t *testing.T) {
-	url, _ := endpoint(t, status(500))
+	url, _ := fakeEndpoint(t, status(500))
 	c, _ := client.New(client.Config{Endpoints: []string{url}, Timeout: time.Minute})
 	_, err := c.Set(t.Context(), "/k", "v", client.SetOptions{})
 	if _, plain := err.(*client.Error); !plain {

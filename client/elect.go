@@ -14,7 +14,7 @@ import (
 // If the response to the creation is lost, nobody leads until the key expires. The caller cannot adopt
 // the key, because a rival may have created it with the same value.
 func (c *Client) Elect(ctx context.Context, key, value string, ttl time.Duration) (*Lock, error) {
-	key = v2key.Name(key)
+	key = v2key.KeyName(key)
 	k := lockKey{name: key, value: value, ttl: lockTTL(ttl)}
 	for {
 		l, err := c.lead(ctx, k)

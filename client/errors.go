@@ -27,7 +27,7 @@ const (
 // ErrUnknownOutcome is part of the error of a write that was sent and not answered: it may have been
 // carried out, or may still be. An *Error matches it too, unless the response proves that nothing was
 // written. The outcome is also unknown after an error of the write's context.
-var ErrUnknownOutcome = doubt.Err
+var ErrUnknownOutcome = doubt.ErrInDoubt
 
 // Error is a response other than success, from a member or from a gateway in front of the member.
 // A key or a name that the client refuses to send gives an Error with the status 400.
@@ -57,7 +57,7 @@ func IsRefusal(err error) bool {
 	if !ok || e.unproven || errors.As(err, new(*UnavailableError)) {
 		return false
 	}
-	return verdict.Of(verdict.Response{Status: e.Status, Read: true}) == verdict.Refused
+	return verdict.VerdictOf(verdict.Response{Status: e.Status, Read: true}) == verdict.Refused
 }
 
 // Error has the form that etcd's own client gives it.
@@ -107,7 +107,7 @@ func (r *reply) inDoubt(err error) error {
 	if err == nil || !r.wrote {
 		return err
 	}
-	return doubt.MarkIfTracked(r.Request.Context(), err)
+	return doubt.MarkInDoubtIfTracked(r.Request.Context(), err)
 }
 
 func readRefusal(r *reply) error {

@@ -19,7 +19,7 @@ func TestAWatchLeavesAHungMember(t *testing.T) {
 			<-r.Context().Done()
 		}))
 		defer hung.Close()
-		well, _ := endpoint(t, answers)
+		well, _ := fakeEndpoint(t, answers)
 		c, err := client.New(client.Config{Endpoints: []string{hung.URL, well}, Timeout: 50 * time.Millisecond})
 		if err != nil {
 			t.Fatal(err)

@@ -297,7 +297,7 @@ func keyInPath(path string) string {
 
 // pathBelow is the escaped path of a key below a route. No key leads out of the route.
 func pathBelow(route, key string) string {
-	elements := strings.Split(v2key.Clean(key), "/")
+	elements := strings.Split(v2key.CleanKey(key), "/")
 	for i, e := range elements {
 		elements[i] = url.PathEscape(e)
 	}

@@ -128,7 +128,7 @@ func (c *Client) document(ctx context.Context, method, path string, send, receiv
 	// resolves dots and slashes, so removing the user "../enable" would turn authentication off.
 	escaped, _, _ := strings.Cut(path, "?")
 	decoded, _ := url.PathUnescape(escaped) // the caller has escaped it
-	if decoded != v2key.Clean(decoded) {
+	if decoded != v2key.CleanKey(decoded) {
 		return refuse(fmt.Sprintf(`the name in %q has an empty, "." or ".." element`, decoded))
 	}
 	r := request{method: method, path: path}
@@ -160,5 +160,5 @@ func (r *reply) decode(receive any) error {
 	if receive == nil {
 		return nil
 	}
-	return r.inDoubt(decoding.JSON(r.Request.Context(), r.Body, receive))
+	return r.inDoubt(decoding.DecodeJSON(r.Request.Context(), r.Body, receive))
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestDotsLeadNowhereElse(t *testing.T) {
-	address, _ := endpoint(t, answers)
+	address, _ := fakeEndpoint(t, answers)
 	var sent string
 	c, err := client.New(client.Config{Endpoints: []string{address}, Trace: func(_, url, _ string) { sent = url }})
 	must.Succeed(t, err)
@@ -43,7 +43,7 @@ func TestDotsLeadNowhereElse(t *testing.T) {
 
 func TestAWriteAcceptsOnlyAWritesResponse(t *testing.T) {
 	for _, body := range []string{`{"action":"get","node":{"key":"/k"}}`, `{"status":"ok"}`} {
-		address, _ := endpoint(t, func(w http.ResponseWriter) { io.WriteString(w, body) })
+		address, _ := fakeEndpoint(t, func(w http.ResponseWriter) { io.WriteString(w, body) })
 		c, err := client.New(client.Config{Endpoints: []string{address}})
 		must.Succeed(t, err)
 		if _, err := c.Set(t.Context(), "/k", "v", client.SetOptions{}); !errors.Is(err, client.ErrUnknownOutcome) {

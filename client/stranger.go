@@ -25,7 +25,7 @@ func (r *request) checkSender(resp *reply) error {
 	if r.getsNoDocument(resp) {
 		return nil
 	}
-	head := verdict.Head(resp.Response)
+	head := verdict.StartOfBody(resp.Response)
 	if ownField.MatchString(head) {
 		return nil
 	}

@@ -15,7 +15,7 @@ func TestWaitOutlastsItsPolls(t *testing.T) {
 		polls := make(chan int, 2)
 		polls <- timeout
 		polls <- timeout
-		first, asked := endpoint(t, func(w http.ResponseWriter) {
+		first, asked := fakeEndpoint(t, func(w http.ResponseWriter) {
 			w.Header().Set("X-Etcd-Index", "9")
 			select {
 			case code := <-polls:
@@ -26,7 +26,7 @@ func TestWaitOutlastsItsPolls(t *testing.T) {
 				io.WriteString(w, "v")
 			}
 		})
-		second, _ := endpoint(t, status(http.StatusTeapot))
+		second, _ := fakeEndpoint(t, status(http.StatusTeapot))
 		c, err := client.New(client.Config{Endpoints: []string{first, second}})
 		must.Succeed(t, err)
 		r, err := c.Wait(t.Context(), "/k", client.WaitOptions{Known: known})

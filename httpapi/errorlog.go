@@ -17,7 +17,7 @@ func (e errorLog) Write(message []byte) (int, error) {
 	text := strings.TrimSpace(string(message))
 	if strings.HasPrefix(text, "http: panic") || strings.HasPrefix(text, "http2: panic") {
 		reason, stack, _ := strings.Cut(text, "\n")
-		e.log.Error("panic while serving a request", zap.String("panic", reason), zap.String("stack", stack), logmark.Clients)
+		e.log.Error("panic while serving a request", zap.String("panic", reason), zap.String("stack", stack), logmark.MarkClients)
 	} else {
 		e.log.Debug(text)
 	}

@@ -67,7 +67,7 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		Protocols:                    protocols,
 		ErrorLog:                     stdlog.New(errorLog{cmp.Or(log, zap.NewNop())}, "", 0),
 		HTTP2: &http.HTTP2Config{
-			MaxConcurrentStreams: l.Streams, WriteByteTimeout: pace.MaxSaved * pace.Timeout,
+			MaxConcurrentStreams: l.Streams, WriteByteTimeout: pace.MaxSavedTimeouts * pace.PaceTimeout,
 			MaxReadFrameSize: 16 << 10, // a proxy keeps a buffer of this size for each open gRPC stream
 			// No budget counts what has arrived and is not read yet.
 			MaxReceiveBufferPerConnection: 256 << 10, MaxReceiveBufferPerStream: 256 << 10,

@@ -190,7 +190,7 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	if s.Lead != l.leader {
 		mark := zap.Skip()
 		if s.Lead == l.self { // one member's line is enough for `pando status`
-			mark = logmark.Routine
+			mark = logmark.MarkRoutine
 		}
 		l.log.Info(l.describeLeader(s.Lead), zap.Uint64("term", l.term), mark)
 		l.cfg.Observer.LeaderChanged(s.Lead)

@@ -28,7 +28,7 @@ func (l *loop) share() {
 	l.timers.campaign = stoppedTimer()
 	l.failover.timer = l.timers.campaign
 	l.timers.batch = stoppedTimer()
-	l.groupCommit.timer, l.groupCommit.saturated = l.timers.batch, new(cpu.Meter).Saturated
+	l.groupCommit.timer, l.groupCommit.saturated = l.timers.batch, new(cpu.CPUMeter).Saturated
 	l.timers.question = stoppedTimer()
 	l.reads.pace.timer = l.timers.question
 	l.runner.shared = true

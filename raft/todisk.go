@@ -239,7 +239,7 @@ func (l *loop) noteSpace() {
 	case full && !wasFull:
 		l.log.Error("the next log segment cannot be prepared: writes are refused until there is room", zap.Error(l.toDisk.noSpace))
 	case l.toDisk.noSpace == nil && wasFull:
-		l.log.Info("the next log segment could be prepared: writes are accepted again", logmark.Keep)
+		l.log.Info("the next log segment could be prepared: writes are accepted again", logmark.MarkKeep)
 	}
 	l.n.queue.setFull(l.toDisk.noSpace)
 }

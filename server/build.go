@@ -145,12 +145,12 @@ func (p *parts) prepare() error {
 		DataDir: cfg.DataDir, Forget: cfg.ForceNewCluster, Logger: p.log,
 		Damage: func() error { return p.member.Database().Damage() },
 	})
-	eventBytes := cmp.Or(cfg.Limits.EventBytes, memory.OfProcess().Events())
+	eventBytes := cmp.Or(cfg.Limits.EventBytes, memory.ProcessMemoryLimit().Events())
 	p.clock = clock.New(p.life)
 	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: p.clock.Now})
 	p.member = member.New(p.life, member.Options{
 		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log,
-		Quota:     quota.New(tree, cfg.Limits.QuotaV2, memory.OfProcess(), p.log),
+		Quota:     quota.New(tree, cfg.Limits.QuotaV2, memory.ProcessMemoryLimit(), p.log),
 		Metrics:   metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return p.status.State() }), // for scrapes
 		Connected: func(id uint64) bool { return p.links.Active(id) },
 	})

@@ -87,7 +87,7 @@ func InspectFile(name string, r io.Reader, size int64, v Visitor) (*Contents, er
 	if err != nil || c.V3Bytes == 0 {
 		return c, err
 	}
-	return c, scratch.With(filepath.Dir(name), func(dir string) error {
+	return c, scratch.WithScratch(filepath.Dir(name), func(dir string) error {
 		database := filepath.Join(dir, datadir.Database)
 		if err := snapshot.ExtractDatabase(fsys.OS, name, database); err != nil {
 			return err
@@ -110,7 +110,7 @@ func InspectNamed(name string, v Visitor) (c *Contents, err error) {
 
 // Inspect describes the state that the member has on disk.
 func (d Directory) Inspect(v Visitor) (c *Contents, err error) {
-	err = scratch.With(d.DataDir, func(dir string) error {
+	err = scratch.WithScratch(d.DataDir, func(dir string) error {
 		r := replay{from: d, scratch: dir}
 		at, err := r.load()
 		if err != nil {

@@ -74,7 +74,7 @@ func readKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key,
 }
 
 func visitDatabase(file string, found source, visit func(key, value string, leased bool)) error {
-	return scratch.With(filepath.Dir(file), func(dir string) error {
+	return scratch.WithScratch(filepath.Dir(file), func(dir string) error {
 		database := filepath.Join(dir, datadir.Database)
 		if err := found.database(database); err != nil {
 			return err

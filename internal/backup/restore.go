@@ -140,7 +140,7 @@ func (r *Restore) about(err error) error {
 
 // restore is Run for a regular, unpacked file.
 func (r *Restore) restore(file string) error {
-	s := store.New(store.Options{HistorySize: historySize, HistoryBytes: memory.OfProcess().Events()})
+	s := store.New(store.Options{HistorySize: historySize, HistoryBytes: memory.ProcessMemoryLimit().Events()})
 	found, err := r.read(file, s)
 	if err != nil {
 		return r.about(err)

@@ -116,7 +116,7 @@ func withPlainFile(name string, use func(file string) error) error {
 	if !isStream(name) {
 		return use(name)
 	}
-	return scratch.With(filepath.Dir(name), func(dir string) error {
+	return scratch.WithScratch(filepath.Dir(name), func(dir string) error {
 		return withCopy(dir, func(to io.Writer) error { return unpack(to, name) }, use)
 	})
 }

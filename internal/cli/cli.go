@@ -149,7 +149,7 @@ func (p *program) calledEtcd() bool { return strings.HasPrefix(filepath.Base(p.n
 
 // fail prints why a command has failed, and returns the exit code.
 func (p *program) fail(command string, code int, err error) int {
-	failed := output.Failure{Error: config.Redacted(err.Error()), UnknownOutcome: errors.Is(err, doubt.Err)}
+	failed := output.Failure{Error: config.Redacted(err.Error()), UnknownOutcome: errors.Is(err, doubt.ErrInDoubt)}
 	if code == badFlag {
 		failed.Advice = []string{"See 'pando " + command + " --help'."}
 	}

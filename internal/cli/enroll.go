@@ -122,7 +122,7 @@ func change[T any](send func(context.Context) (T, error)) (T, error) {
 	answer, err := send(ctx)
 	refusal, answered := errors.AsType[*peer.Refusal](err)
 	if err != nil && sent.Load() && (!answered || refusal.Status >= http.StatusInternalServerError) {
-		err = doubt.Mark(ctx, err)
+		err = doubt.MarkInDoubt(ctx, err)
 	}
 	return answer, err
 }

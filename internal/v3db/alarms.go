@@ -30,7 +30,7 @@ func (r *raisedAlarms) update(log *zap.Logger) {
 		}
 	}
 	if len(before) > 0 && len(now) == 0 {
-		log.Info("all alarms are disarmed", logmark.Keep)
+		log.Info("all alarms are disarmed", logmark.MarkKeep)
 	}
 }
 

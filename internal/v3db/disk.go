@@ -77,7 +77,7 @@ func (d *diskRoom) untilRoom(try func() error) error {
 		}
 	}
 	if err == nil {
-		d.log.Info("the disk has room for the v3 database again", logmark.Keep)
+		d.log.Info("the disk has room for the v3 database again", logmark.MarkKeep)
 	}
 	return err
 }

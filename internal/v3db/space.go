@@ -116,12 +116,12 @@ func (p *Space) shortage(need cost) string {
 
 // Small reports whether the database is so small that a compaction would save nothing of value.
 func (p *Space) Small() bool {
-	return p.file.Size() < smallSize(p.quota, diskspace.Free(p.file.path), memory.OfProcess())
+	return p.file.Size() < smallSize(p.quota, diskspace.Free(p.file.path), memory.ProcessMemoryLimit())
 }
 
 // smallSize is the size up to which a database takes little of its quota, the free disk and the
 // memory. The memory's part is lower, because the index of short keys is larger than their records.
-func smallSize(quota, free int64, limit memory.Limit) int64 {
+func smallSize(quota, free int64, limit memory.MemoryLimit) int64 {
 	size := min(32<<20, (free-diskspace.LeftByPuts)/8, int64(limit)/32)
 	if quota > 0 {
 		return min(size, quota/8)
@@ -175,7 +175,7 @@ func (p *Space) tell(why string) {
 	switch {
 	case why == "" && p.told.IsZero() || time.Since(p.told) < tellEvery:
 	case why == "":
-		p.log.Info("the v3 API takes keys again: there is room", logmark.Keep)
+		p.log.Info("the v3 API takes keys again: there is room", logmark.MarkKeep)
 		p.told = time.Time{}
 	default:
 		p.log.Error("the v3 API takes no keys: " + why)

@@ -122,7 +122,7 @@ func (t *Transport) logRefusal(r *http.Request, refused *refusal) {
 		})
 	default:
 		t.warnSeldom("refused a request of a peer", zap.String("path", seldom.Shorten(r.URL.Path)), zap.String("remote", r.RemoteAddr),
-			zap.String("from", from), zap.Int("status", refused.status), zap.Error(refused), logmark.Clients)
+			zap.String("from", from), zap.Int("status", refused.status), zap.Error(refused), logmark.MarkClients)
 	}
 }
 

@@ -39,7 +39,7 @@ type Quota struct {
 	limit int64
 	// brink is the weight from which on even a first TTL counts as growth.
 	brink int64
-	users int64 // see memory.Limit.Users
+	users int64 // see memory.MemoryLimit.Users
 	log   *zap.Logger
 
 	inFlight atomic.Int64
@@ -52,7 +52,7 @@ type Quota struct {
 }
 
 // New returns a quota of so many bytes. With 0 it follows the memory limit, and with less there is none.
-func New(s *store.Store, bytes int64, l memory.Limit, log *zap.Logger) *Quota {
+func New(s *store.Store, bytes int64, l memory.MemoryLimit, log *zap.Logger) *Quota {
 	if bytes < 0 {
 		return nil
 	}
@@ -193,7 +193,7 @@ func (q *Quota) Refused(refusal *store.Error) *store.Error {
 	q.refused.Add(1)
 	q.warning.Do(func() {
 		q.log.Warn("writes that make the v2 tree larger are refused: "+refusal.Cause, zap.String("largest directories", fmt.Sprint(q.largest())),
-			logmark.Clients)
+			logmark.MarkClients)
 	})
 	return refusal
 }

@@ -36,13 +36,13 @@ func newCollection(clusterID uint64) chi.Router {
 // paced gives each piece of a response its deadline.
 type paced struct {
 	w        http.ResponseWriter
-	schedule pace.Schedule
+	schedule pace.Pace
 }
 
 func (p *paced) Write(b []byte) (written int, err error) {
 	for piece := range slices.Chunk(b, pace.MaxUnsent) {
 		// The error is ignored, because only connections support deadlines.
-		_ = http.NewResponseController(p.w).SetWriteDeadline(p.schedule.Next(len(piece), pace.Timeout))
+		_ = http.NewResponseController(p.w).SetWriteDeadline(p.schedule.Next(len(piece), pace.PaceTimeout))
 		n, err := p.w.Write(piece)
 		written += n
 		if err != nil {

@@ -138,7 +138,7 @@ func (ms *Members) awaitList(w http.ResponseWriter, r *http.Request) bool {
 		w.Header().Set("X-Pando-Catching-Up", "true")
 	}
 	if err != nil {
-		failover.Force(w.Header(), r) // even without a leader, any other member has a better list
+		failover.ForceFailover(w.Header(), r) // even without a leader, any other member has a better list
 		ms.Gate.FailMessage(w, r, err)
 	}
 	return err == nil

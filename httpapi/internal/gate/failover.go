@@ -15,7 +15,7 @@ import (
 // FailOver is called before a failure is written. It makes the client leave a member that cannot serve.
 func (g *Gate) FailOver(w http.ResponseWriter, r *http.Request, failure *wire.Failure) {
 	if failure.Status == http.StatusServiceUnavailable && g.Server.SendsElsewhere() {
-		failover.Force(w.Header(), r)
+		failover.ForceFailover(w.Header(), r)
 	}
 }
 

@@ -64,7 +64,7 @@ type Handler struct {
 	server    member
 	gate      *gate.Gate
 	clusterID []string // the header's value
-	slow      *slowlog.Log
+	slow      *slowlog.SlowLog
 	answered  func(method string, status int, took time.Duration)
 }
 
@@ -72,6 +72,6 @@ type Handler struct {
 func New(s member, g *gate.Gate, o Options) *Handler {
 	return &Handler{
 		Options: o, server: s, gate: g, clusterID: []string{wire.HexID(s.ClusterID())},
-		slow: slowlog.New(o.Slow, g.Logger), answered: o.Observer.Route("keys"),
+		slow: slowlog.NewSlowLog(o.Slow, g.Logger), answered: o.Observer.Route("keys"),
 	}
 }

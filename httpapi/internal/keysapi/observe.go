@@ -81,7 +81,7 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 		fields = append(fields, slowlog.Unanswered())
 	}
 	if p.status >= http.StatusInternalServerError { // the recent warnings list the failure
-		fields = append(fields, logmark.Omit)
+		fields = append(fields, logmark.MarkOmit)
 	}
 	if p.executed > 0 {
 		fields = append(fields, zap.Duration("log", p.executed-p.parsed-p.password))

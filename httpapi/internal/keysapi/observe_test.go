@@ -112,7 +112,7 @@ func TestTimeoutIsNotListedAsSlow(t *testing.T) {
 	g := &apitest.Rig{Member: m, Handler: httpapi.New(expiring{m}, httpapi.Options{Slow: time.Nanosecond, Logger: zap.New(core)})}
 	g.Request("GET", "/v2/keys/missing", "")
 	g.Request("PUT", "/v2/keys/a", "value=1")
-	omitted := logs.FilterMessage("slow request").FilterField(logmark.Omit).All()
+	omitted := logs.FilterMessage("slow request").FilterField(logmark.MarkOmit).All()
 	if len(omitted) != 1 || omitted[0].ContextMap()["method"] != "PUT" {
 		t.Errorf("the timeline omits %v, want only the PUT", omitted)
 	}

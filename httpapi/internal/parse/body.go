@@ -173,13 +173,13 @@ func (b *body) unpack(r io.Reader, what string, max int64) (string, error) {
 	}, max)
 }
 
-// StartReadDeadline gives the client pace.Timeout for the next piece of its body. It is called for
+// StartReadDeadline gives the client pace.PaceTimeout for the next piece of its body. It is called for
 // every request with a body, even if nobody reads that: net/http reads the rest of a body before it
 // answers, and would wait for ever. The deadline is not cleared if a body is given up; the next
 // request gets its own.
 func StartReadDeadline(w http.ResponseWriter) {
 	// The error is ignored, because only connections support deadlines.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(pace.Timeout))
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(pace.PaceTimeout))
 }
 
 // clearReadDeadline is called when the body has been read. From then on the client may be silent

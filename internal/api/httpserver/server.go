@@ -71,7 +71,7 @@ type Server struct {
 	handler http.Handler
 	instant ability.InstantHandler // handler, or nil
 	options Options
-	netHTTP *inbox.Listener
+	netHTTP *inbox.Inbox
 	poller  *poller // nil: there is no epoll, and net/http serves everything
 	// The workers for responses after Park, and for those after Hold.
 	parkedWorkers, heldWorkers workers
@@ -100,11 +100,11 @@ func New(h http.Handler, o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, zap.NewNop())
 	s := &Server{
 		handler: h, options: o, parkAfter: parkAfter,
-		netHTTP: inbox.New(),
+		netHTTP: inbox.NewInbox(),
 		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
 	}
 	s.instant, _ = h.(ability.InstantHandler)
-	s.longBodies = make(chan struct{}, min(memory.OfProcess().Bodies()/(8*maxBody), math.MaxInt32)) // with copies and answer
+	s.longBodies = make(chan struct{}, min(memory.ProcessMemoryLimit().Bodies()/(8*maxBody), math.MaxInt32)) // with copies and answer
 	if s.options.Held == nil {
 		s.options.Held = func() {}
 	}

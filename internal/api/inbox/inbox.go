@@ -6,20 +6,20 @@ import (
 	"sync"
 )
 
-// Listener accepts what is handed over to it. Any goroutine may call its methods.
-type Listener struct {
+// Inbox accepts what is handed over to it. Any goroutine may call its methods.
+type Inbox struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-// New returns an open Listener.
-func New() *Listener {
-	return &Listener{conns: make(chan net.Conn), closed: make(chan struct{})}
+// NewInbox returns an open Listener.
+func NewInbox() *Inbox {
+	return &Inbox{conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
 // HandOver waits until the server accepts the connection. After Close it closes the connection.
-func (l *Listener) HandOver(c net.Conn) {
+func (l *Inbox) HandOver(c net.Conn) {
 	select {
 	case l.conns <- c:
 	case <-l.closed:
@@ -28,7 +28,7 @@ func (l *Listener) HandOver(c net.Conn) {
 }
 
 // Accept implements net.Listener.
-func (l *Listener) Accept() (net.Conn, error) {
+func (l *Inbox) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.conns:
 		return c, nil
@@ -38,10 +38,10 @@ func (l *Listener) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener. The server calls it.
-func (l *Listener) Close() error {
+func (l *Inbox) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return nil
 }
 
 // Addr implements net.Listener. A connection has that of the listener that accepted it.
-func (l *Listener) Addr() net.Addr { return &net.TCPAddr{} }
+func (l *Inbox) Addr() net.Addr { return &net.TCPAddr{} }

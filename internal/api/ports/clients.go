@@ -70,7 +70,7 @@ type clientPort struct {
 	budget *budget.Budget
 	// All are nil without the v3 API. sniffed gets HTTP/2 over TLS that turned out not to be gRPC.
 	// anyPings is toRPC for clients that may ping as they like.
-	toRPC, anyPings, sniffed *inbox.Listener
+	toRPC, anyPings, sniffed *inbox.Inbox
 }
 
 // ServeClients begins to answer a member's clients, and its monitoring. rpc is nil without the v3
@@ -97,7 +97,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 	var others net.Listener = wrongSchemes{p.front.Others(), p}
 	if rpc != nil {
 		c.limits.Streams = p.cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
-		c.toRPC, c.anyPings, c.sniffed = inbox.New(), inbox.New(), inbox.New()
+		c.toRPC, c.anyPings, c.sniffed = inbox.NewInbox(), inbox.NewInbox(), inbox.NewInbox()
 		others = sorter{others, c.handOverRPC, false}
 	}
 	forHTTP, forRPC := c.newServer(h), c.newServer(onlyRPC(rpc))
@@ -158,7 +158,7 @@ func (p *clientPort) withV3(api http.Handler, rpc RPC) http.Handler {
 	if rpc == nil {
 		return api
 	}
-	gateway := httpapi.WithCORS(p.cfg.CORS, failover.Gateway(rpc.Gateway(), p.member.SendsElsewhere))
+	gateway := httpapi.WithCORS(p.cfg.CORS, failover.FailoverGateway(rpc.Gateway(), p.member.SendsElsewhere))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case isRPC(r):

@@ -31,7 +31,7 @@ func (p *Ports) limit(at *port, n int, warning string) {
 		if time.Since(r.logged) >= time.Minute {
 			r.logged = r.last
 			p.log.Warn(finding, held.largest(), zap.Int("limit", n), zap.Uint64("refused so far", r.count),
-				advice, logmark.Clients)
+				advice, logmark.MarkClients)
 		}
 	})
 }

@@ -18,7 +18,7 @@ func (p *Ports) logStray(reason, from string, detail zap.Field) {
 	host, _, _ := net.SplitHostPort(from) // "" for a Unix socket
 	note, ok := p.strays.AllowClient(reason, "", host)
 	if ok {
-		p.log.Warn("a request was refused: "+reason, zap.String("from", from), detail, note, logmark.Clients)
+		p.log.Warn("a request was refused: "+reason, zap.String("from", from), detail, note, logmark.MarkClients)
 	}
 }
 

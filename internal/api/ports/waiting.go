@@ -39,7 +39,7 @@ func answerWaiting(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.URL.Path != "/health" {
-		failover.Force(w.Header(), r)
+		failover.ForceFailover(w.Header(), r)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusServiceUnavailable)

@@ -37,7 +37,7 @@ func (f finding) leaderless() bool {
 
 // check asks an endpoint who leads, unless it has just been asked. The question needs no login, and
 // writes nothing to the member's log.
-func (p *Proxy) check(e *endpoint) finding {
+func (p *Proxy) check(e *upstream) finding {
 	if !p.cfg.CheckCluster {
 		return finding{}
 	}
@@ -75,7 +75,7 @@ func (p *Proxy) seekLeader(order *endpoints) {
 	if len(all) == 0 || !p.check(all[0]).leaderless() {
 		return
 	}
-	better := slices.IndexFunc(all, func(e *endpoint) bool { return p.check(e).well })
+	better := slices.IndexFunc(all, func(e *upstream) bool { return p.check(e).well })
 	for _, e := range all[:max(better, 0)] {
 		p.leave(order, e, "it names no leader")
 	}

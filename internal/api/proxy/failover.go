@@ -21,7 +21,7 @@ import (
 // attempt is a request's turn at one member.
 type attempt struct {
 	order *endpoints
-	to    *endpoint
+	to    *upstream
 	began time.Time // includes the question, for which the client waits too
 	other error     // another cluster answers there, so nothing may be sent
 	body  passedBody
@@ -93,7 +93,7 @@ func isPastDeadline(err error) bool {
 }
 
 // leave puts a member last, and logs why.
-func (p *Proxy) leave(order *endpoints, e *endpoint, why string) {
+func (p *Proxy) leave(order *endpoints, e *upstream, why string) {
 	if order.putLast(e, p.cfg.FailureWait) {
 		p.log.Warn("proxy: preferring other endpoints",
 			zap.String("url", e.text), zap.Bool("grpc", order.rpc), zap.String("reason", seldom.Shorten(why)))
@@ -116,20 +116,20 @@ func namesAilment(message string) bool {
 func isRefusal(r *http.Request, resp *http.Response) bool {
 	unavailableV2 := resp.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(r.URL.Path, "/v2/")
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
-	return unavailableV2 && verdict.Of(verdict.Peek(resp)).Repeatable(read)
+	return unavailableV2 && verdict.VerdictOf(verdict.PeekResponse(resp)).Repeatable(read)
 }
 
 // showsAilment reports whether later requests should go to another member.
 func showsAilment(r *http.Request, resp *http.Response) bool {
 	if strings.HasPrefix(r.URL.Path, "/v2/") {
-		seen := verdict.Peek(resp)
+		seen := verdict.PeekResponse(resp)
 		seen.Served = strings.HasPrefix(r.URL.Path, "/v2/keys/") // every member has this route
-		return verdict.Of(seen).Repeatable(true)
+		return verdict.VerdictOf(seen).Repeatable(true)
 	}
 	if resp.StatusCode == http.StatusInternalServerError && !isLockInJSON(r) { // a lock reports mistakes with 500
 		return true
 	}
-	return namesAilment(verdict.Peek(resp).Body)
+	return namesAilment(verdict.PeekResponse(resp).Body)
 }
 
 // keepBody reads a small body of the v2 API into memory, so that the request can be sent again after

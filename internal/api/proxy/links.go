@@ -38,7 +38,7 @@ func newRPCTransport(cfg Config) *http.Transport {
 // them for one that does not read.
 type links struct {
 	mu    sync.Mutex
-	conns map[*endpoint]*http.ClientConn // nil after close
+	conns map[*upstream]*http.ClientConn // nil after close
 }
 
 type linksKey struct{}
@@ -61,7 +61,7 @@ func (p *Proxy) Attach(port *http.Server) {
 		if remember != nil {
 			ctx = remember(ctx, c)
 		}
-		l := &links{conns: map[*endpoint]*http.ClientConn{}}
+		l := &links{conns: map[*upstream]*http.ClientConn{}}
 		all.Store(c, l)
 		return context.WithValue(ctx, linksKey{}, l)
 	}
@@ -78,7 +78,7 @@ func (p *Proxy) Attach(port *http.Server) {
 }
 
 // to returns a connection that takes another call.
-func (l *links) to(ctx context.Context, t *http.Transport, e *endpoint) (*http.ClientConn, error) {
+func (l *links) to(ctx context.Context, t *http.Transport, e *upstream) (*http.ClientConn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conns == nil {

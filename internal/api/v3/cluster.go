@@ -146,7 +146,7 @@ func (m *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 		if err := m.member.MoveLeader(ctx, r.TargetID); err != nil {
 			return nil, asStatus(err)
 		}
-		m.log.Info("a client has moved the leadership to "+members[i].Name, logmark.Routine, logmark.Clients)
+		m.log.Info("a client has moved the leadership to "+members[i].Name, logmark.MarkRoutine, logmark.MarkClients)
 	}
 	return &pb.MoveLeaderResponse{Header: m.header(0)}, nil
 }

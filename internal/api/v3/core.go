@@ -67,7 +67,7 @@ type core struct {
 // warnSeldom logs a warning that clients can cause at any rate.
 func (c *core) warnSeldom(message string, fields ...zap.Field) {
 	if dropped, ok := c.lines.Allow(message); ok {
-		c.log.Warn(message, append(fields, dropped, logmark.Clients)...)
+		c.log.Warn(message, append(fields, dropped, logmark.MarkClients)...)
 	}
 }
 

@@ -58,5 +58,5 @@ func (s *lapses) expired(log *zap.Logger, l *lease.Lease, keys []string) {
 		keys[i] = seldom.Shorten(key)
 	}
 	log.Info("a lease that was being refreshed has expired", zap.Strings("keys", keys),
-		zap.String("lease", strconv.FormatInt(int64(l.ID), 16)), note, logmark.Keep, logmark.Clients)
+		zap.String("lease", strconv.FormatInt(int64(l.ID), 16)), note, logmark.MarkKeep, logmark.MarkClients)
 }

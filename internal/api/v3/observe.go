@@ -49,7 +49,7 @@ type observer struct {
 	*core
 	callers *callers
 	methods map[string]method // complete before the first call
-	slow    *slowlog.Log
+	slow    *slowlog.SlowLog
 }
 
 // method is what is called for each call of it.
@@ -249,7 +249,7 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 		fields = append(fields, slowlog.Unanswered())
 	}
 	if refusals.V3(err).Failed && !isProbe(ctx, request) { // the recent warnings list the failure
-		fields = append(fields, logmark.Omit)
+		fields = append(fields, logmark.MarkOmit)
 	}
 	if m, ok := answer.(proto.Message); ok && err == nil {
 		fields = append(fields, zap.Int("bytes", proto.Size(m)+grpcserver.CallOf(ctx).Appended()))

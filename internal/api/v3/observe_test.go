@@ -31,7 +31,7 @@ func TestProbeMarkExcusesOnlyTheCallsThatClientsMark(t *testing.T) {
 func TestTimeoutIsNotListedAsSlow(t *testing.T) {
 	for err, want := range map[error]bool{nil: false, rpctypes.ErrGRPCKeyNotFound: false, rpctypes.ErrGRPCTimeout: true} {
 		fields := slowCall(&timedContext{Context: t.Context()}, pb.KV_Put_FullMethodName, &pb.PutRequest{}, nil, err, time.Minute)
-		if got := slices.ContainsFunc(fields, logmark.Omit.Equals); got != want {
+		if got := slices.ContainsFunc(fields, logmark.MarkOmit.Equals); got != want {
 			t.Errorf("%v: omitted from the timeline: %t", err, got)
 		}
 	}

@@ -53,7 +53,7 @@ func (o *Outcomes) Report(began time.Time, err error) {
 		o.told = time.Now()
 		o.log.Error("the "+o.kind+" failed, will retry", zap.Error(err))
 	case err == nil && o.streak > 0:
-		o.log.Info(o.kind+"s work again", logmark.Keep)
+		o.log.Info(o.kind+"s work again", logmark.MarkKeep)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 )
 
-// With gives use a private temporary directory, which it may remove and make again.
+// WithScratch gives use a private temporary directory, which it may remove and make again.
 // Where the system has no place for one, as in the container image, it is made in fallback or in memory.
-func With(fallback string, use func(dir string) error) (err error) {
+func WithScratch(fallback string, use func(dir string) error) (err error) {
 	var private string
 	for _, place := range []string{os.TempDir(), fallback, "/dev/shm"} {
 		if private, err = os.MkdirTemp(place, ".pando-"); err == nil {

@@ -52,7 +52,7 @@ func (w *witness) refuse(user, from string) {
 
 func (w *witness) expire(key string) {
 	if note, ok := w.expiries.AllowKey(key); ok {
-		w.log.Info("a key has expired", zap.String("key", key), note, logmark.Keep, logmark.Clients)
+		w.log.Info("a key has expired", zap.String("key", key), note, logmark.MarkKeep, logmark.MarkClients)
 	}
 }
 
@@ -114,7 +114,7 @@ func TestANoisyWeek(t *testing.T) {
 					continue
 				}
 				for _, m := range members {
-					m.log.Warn("the TLS handshake failed", zap.String("address", fmt.Sprint("10.0.0.2:", random.IntN(65536))), logmark.Clients)
+					m.log.Warn("the TLS handshake failed", zap.String("address", fmt.Sprint("10.0.0.2:", random.IntN(65536))), logmark.MarkClients)
 				}
 			}
 		}

@@ -211,7 +211,7 @@ func rightsOf(v3 bool, pattern string, read, write, both bool) (client.Grants, e
 	if pattern == "" {
 		return client.Grants{}, errors.New("No path specified; please use `-path`")
 	}
-	if clean := v2key.Clean(pattern); clean != pattern && !v3 {
+	if clean := v2key.CleanKey(pattern); clean != pattern && !v3 {
 		return client.Grants{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
 	}
 	if !flags.ExactlyOne(read, write, both) {

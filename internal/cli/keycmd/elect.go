@@ -30,7 +30,7 @@ func Elect(f *flags.Set) session.Action {
 			return unreachable(err)
 		}
 		if *listen {
-			return followLeader(ctx, s, c, v2key.Name(words[0]))
+			return followLeader(ctx, s, c, v2key.KeyName(words[0]))
 		}
 		l, err := c.Elect(ctx, words[0], words[1], time.Duration(ttl))
 		if err != nil {

@@ -33,7 +33,7 @@ func IsShared(ctx context.Context, space Space, dir string) (bool, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sharedPatience)
 	defer cancel()
-	now, err := shareState(ctx, c, v2key.Clean(dir))
+	now, err := shareState(ctx, c, v2key.CleanKey(dir))
 	return now.Shared, err
 }
 

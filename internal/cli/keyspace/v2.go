@@ -57,7 +57,7 @@ func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 func (v *V2) list(ctx context.Context, dir string, o ReadOptions, withPast bool) (*Listing, *client.Past, error) {
 	answer := &spilledAnswer{past: withPast || v.At != client.At{}}
 	if o.Spill {
-		ctx = decoding.With(ctx, answer.decode)
+		ctx = decoding.WithDecoder(ctx, answer.decode)
 	}
 	var r *client.Response
 	var past *client.Past

@@ -33,7 +33,7 @@ type logOutputs struct {
 // that is missing.
 func openLog(cfg *config.Config, encoder zapcore.Encoder) (o *logOutputs, problems []error) {
 	o = &logOutputs{encoder: encoder}
-	o.stderr = spool.New(os.Stderr, spool.Options{Notice: o.lossNotice})
+	o.stderr = spool.NewSpool(os.Stderr, spool.SpoolOptions{Notice: o.lossNotice})
 	onStderr := false
 	for _, name := range cfg.LogOutputs {
 		if name == config.Stderr {
@@ -60,7 +60,7 @@ func (o *logOutputs) add(name string, rotation *config.LogRotation) error {
 	failed := func(err error) {
 		_, _ = o.stderr.Write(o.warning("cannot write to the log", zap.String("output", name), zap.Error(err)))
 	}
-	o.all = append(o.all, spool.New(pendingOutput(open), spool.Options{Notice: o.lossNotice, Failed: failed}))
+	o.all = append(o.all, spool.NewSpool(pendingOutput(open), spool.SpoolOptions{Notice: o.lossNotice, Failed: failed}))
 	return nil
 }
 

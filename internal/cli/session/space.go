@@ -103,7 +103,7 @@ func (s *Session) KeyName(word string) string {
 	if s.V3 {
 		return word
 	}
-	return v2key.Clean(word)
+	return v2key.CleanKey(word)
 }
 
 // CleanName is KeyName for commands that compare names. A v2 key loses its final slash.
@@ -111,7 +111,7 @@ func (s *Session) CleanName(word string) string {
 	if s.V3 {
 		return word
 	}
-	return v2key.Name(word)
+	return v2key.KeyName(word)
 }
 
 // KeyArg returns the key that the first argument names.

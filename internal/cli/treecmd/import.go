@@ -245,7 +245,7 @@ func namesIn(file *v3file.File, prune, v3 bool) (names, error) {
 // cover says which keys --prune may remove. A file of one's own says nothing about directories that it
 // does not name, and one without v2's hidden names nothing about locks and the like.
 func (n names) cover(space keyspace.Space, file *v3file.File, key string) bool {
-	isDir := key == file.Dir || (!space.Flat() && key == v2key.Name(file.Dir))
+	isDir := key == file.Dir || (!space.Flat() && key == v2key.KeyName(file.Dir))
 	if isDir && !(space.Flat() && file.Whole) {
 		return false
 	}

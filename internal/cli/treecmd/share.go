@@ -35,13 +35,13 @@ func Share(f *flags.Set) session.Action {
 		switch {
 		case len(words) == 0:
 		case *end && *keep != "":
-			err = c.EndShareKeeping(ctx, v2key.Name(words[0]), *keep)
+			err = c.EndShareKeeping(ctx, v2key.KeyName(words[0]), *keep)
 		case *end:
-			err = c.EndShare(ctx, v2key.Name(words[0]))
+			err = c.EndShare(ctx, v2key.KeyName(words[0]))
 		case *force:
-			err = c.Share(ctx, v2key.Name(words[0]), *keep)
+			err = c.Share(ctx, v2key.KeyName(words[0]), *keep)
 		default:
-			err = shareCarefully(ctx, s, c, v2key.Name(words[0]), *keep)
+			err = shareCarefully(ctx, s, c, v2key.KeyName(words[0]), *keep)
 		}
 		if err != nil {
 			return err

@@ -43,7 +43,7 @@ func fromStatus(err error, read, served bool) *refusal {
 	s := status.Convert(err)
 	r := &refusal{code: s.Code(), message: s.Message(), verdict: verdict.Declined}
 	if r.message != status.Convert(rpctypes.ErrGRPCNotSupportedForLearner).Message() {
-		r.verdict = verdict.Of(verdict.Response{Status: r.httpStatus(), Read: read, Served: served})
+		r.verdict = verdict.VerdictOf(verdict.Response{Status: r.httpStatus(), Read: read, Served: served})
 	}
 	return r
 }

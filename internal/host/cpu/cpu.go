@@ -18,8 +18,8 @@ const (
 	leastOwn = 0.35
 )
 
-// Meter is for one goroutine at a time. The zero value is ready for use.
-type Meter struct {
+// CPUMeter is for one goroutine at a time. The zero value is ready for use.
+type CPUMeter struct {
 	at         time.Time
 	busy, idle float64       // seconds since the machine's start
 	own        time.Duration // CPU time of this process
@@ -28,16 +28,16 @@ type Meter struct {
 
 // Saturated reports whether the processors have been nearly always busy since the last look at
 // them, and this process has had a part in it. It is false if /proc does not say.
-func (m *Meter) Saturated(now time.Time) bool {
+func (m *CPUMeter) Saturated(now time.Time) bool {
 	if now.Sub(m.at) >= period {
-		m.update(now, read(), ownTime())
+		m.update(now, readCPUStat(), ownCPUTime())
 	}
 	return m.saturated
 }
 
 // update counts the time of niced processes as idle, because they give way. It counts stolen time twice:
 // while the hypervisor withholds one processor, another idles until the stalled thread goes on.
-func (m *Meter) update(now time.Time, t procfs.CPUStat, own time.Duration) {
+func (m *CPUMeter) update(now time.Time, t procfs.CPUStat, own time.Duration) {
 	busy, idle := t.User+t.System+t.IRQ+t.SoftIRQ+2*t.Steal, t.Idle+t.Iowait+t.Nice-t.Steal
 	used, all := busy-m.busy, busy-m.busy+idle-m.idle
 	working := (own - m.own).Seconds() > leastOwn*now.Sub(m.at).Seconds()
@@ -45,14 +45,14 @@ func (m *Meter) update(now time.Time, t procfs.CPUStat, own time.Duration) {
 	m.at, m.busy, m.idle, m.own = now, busy, idle, own
 }
 
-func ownTime() time.Duration {
+func ownCPUTime() time.Duration {
 	var t unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &t) // 0 never looks saturated
 	return time.Duration(t.Nano())
 }
 
-// read returns zeros after an error.
-func read() procfs.CPUStat {
+// readCPUStat returns zeros after an error.
+func readCPUStat() procfs.CPUStat {
 	proc, err := procfs.NewDefaultFS()
 	if err != nil {
 		return procfs.CPUStat{}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestSaturation(t *testing.T) {
-	var m Meter
+	var m CPUMeter
 	for _, c := range []struct {
 		name  string
 		total procfs.CPUStat
@@ -35,7 +35,7 @@ func TestSaturation(t *testing.T) {
 
 func TestReadsOnceInAPeriod(t *testing.T) {
 	now := time.Now()
-	m := Meter{at: now}
+	m := CPUMeter{at: now}
 	if m.Saturated(now.Add(period - 1)); m.busy != 0 {
 		t.Error("it has read too early")
 	}

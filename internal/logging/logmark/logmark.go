@@ -19,17 +19,17 @@ import (
 
 // The marks can be combined, and can be given to Logger.With.
 var (
-	// Keep lists a line of the level INFO.
-	Keep = mark("keep")
-	// Routine lists an INFO line that a healthy cluster logs too, such as a start or an election.
+	// MarkKeep lists a line of the level INFO.
+	MarkKeep = mark("keep")
+	// MarkRoutine lists an INFO line that a healthy cluster logs too, such as a start or an election.
 	// Plain `pando status` prints no list if it would have only such lines. Unless the line is also
 	// marked Clients, anybody may read it while the member waits for its first leader.
-	Routine = mark("routine")
-	// Clients is for a line about clients and keys, and for any line that a stranger can cause.
+	MarkRoutine = mark("routine")
+	// MarkClients is for a line about clients and keys, and for any line that a stranger can cause.
 	// These lines have their own list, so that they cannot push out the lines about members.
-	Clients = mark("clients")
-	// Omit leaves a warning or an error out of the list.
-	Omit = mark("omit")
+	MarkClients = mark("clients")
+	// MarkOmit leaves a warning or an error out of the list.
+	MarkOmit = mark("omit")
 )
 
 func mark(name string) zap.Field { return zap.Field{Key: name, Type: zapcore.SkipType} }

@@ -11,31 +11,27 @@ import (
 	"pando/internal/logging/seldom"
 )
 
-const (
-	linesPerMinute = 30
-	// MaxName is how many bytes of a key are logged: it may have a megabyte, and any client can be slow.
-	MaxName = seldom.MaxText
-)
+const slowLinesPerMinute = 30
 
-// Log is where the lines go. Any goroutine may call its methods.
-type Log struct {
+// SlowLog is where the lines go. Any goroutine may call its methods.
+type SlowLog struct {
 	after time.Duration
 	log   *zap.Logger
 	lines seldom.Limiter
 }
 
-// New returns a Log for requests that take that long, 0 for none.
-func New(after time.Duration, log *zap.Logger) *Log {
-	return &Log{after: after, log: log, lines: seldom.Limiter{PerMinute: linesPerMinute}}
+// NewSlowLog returns a Log for requests that take that long, 0 for none.
+func NewSlowLog(after time.Duration, log *zap.Logger) *SlowLog {
+	return &SlowLog{after: after, log: log, lines: seldom.Limiter{PerMinute: slowLinesPerMinute}}
 }
 
 // Is reports whether a request that took so long is slow.
-func (l *Log) Is(took time.Duration) bool { return l.after > 0 && took >= l.after }
+func (l *SlowLog) Is(took time.Duration) bool { return l.after > 0 && took >= l.after }
 
 // Write writes a line about a slow request. fields is not called if the line is left out.
-func (l *Log) Write(fields func() []zap.Field) {
+func (l *SlowLog) Write(fields func() []zap.Field) {
 	if dropped, ok := l.lines.Allow(""); ok {
-		l.log.Warn("slow request", append(fields(), dropped, logmark.Clients)...)
+		l.log.Warn("slow request", append(fields(), dropped, logmark.MarkClients)...)
 	}
 }
 

@@ -26,8 +26,8 @@ const (
 	maxBytes = 1 << 20
 )
 
-// Options are the callbacks of a Spool. The Spool's goroutine calls them, and each may be nil.
-type Options struct {
+// SpoolOptions are the callbacks of a Spool. The Spool's goroutine calls them, and each may be nil.
+type SpoolOptions struct {
 	// Notice returns the line that takes the place of so many lost lines.
 	Notice func(lost int) []byte
 	// Failed receives the first error of each series of failed writes.
@@ -39,7 +39,7 @@ type Options struct {
 // write, so the goroutine of an output that stays blocked ends with the process.
 type Spool struct {
 	out     zapcore.WriteSyncer
-	options Options
+	options SpoolOptions
 
 	mu       sync.Mutex
 	changed  sync.Cond // signals a change of handled or behind
@@ -56,8 +56,8 @@ type Spool struct {
 	failing bool
 }
 
-// New returns a Spool that is the only writer of out. Each line is one write to out.
-func New(out zapcore.WriteSyncer, o Options) *Spool {
+// NewSpool returns a Spool that is the only writer of out. Each line is one write to out.
+func NewSpool(out zapcore.WriteSyncer, o SpoolOptions) *Spool {
 	s := &Spool{out: out, options: o}
 	s.changed.L = &s.mu
 	return s

@@ -55,7 +55,7 @@ func took(f func()) time.Duration {
 func TestLineIsWrittenBeforeTheCallReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &output{delay: time.Millisecond}
-		s := New(out, Options{Notice: notice})
+		s := NewSpool(out, SpoolOptions{Notice: notice})
 		var callers sync.WaitGroup
 		for caller := range 20 {
 			callers.Go(func() {
@@ -78,7 +78,7 @@ func TestLineIsWrittenBeforeTheCallReturns(t *testing.T) {
 func TestShortStallCostsOneWaitAndNoLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &output{blocked: make(chan struct{})}
-		s := New(out, Options{Notice: notice})
+		s := NewSpool(out, SpoolOptions{Notice: notice})
 		var want []string
 		waited := took(func() {
 			for i := range 5000 {
@@ -107,7 +107,7 @@ func TestLongStallDropsTheOldestLinesAndCountsThem(t *testing.T) {
 	for _, size := range []int{64, maxBytes / 4, 2 * maxBytes} {
 		synctest.Test(t, func(t *testing.T) {
 			out := &output{blocked: make(chan struct{})}
-			s := New(out, Options{Notice: notice})
+			s := NewSpool(out, SpoolOptions{Notice: notice})
 			kept := max(maxBytes/size, 1)
 			var lines []string
 			for i := range 1 + 7 + kept { // the first line is in the blocked write
@@ -129,7 +129,7 @@ func TestLongStallDropsTheOldestLinesAndCountsThem(t *testing.T) {
 func TestSlowOutputHoldsNobodyUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &output{delay: patience / 2}
-		s := New(out, Options{})
+		s := NewSpool(out, SpoolOptions{})
 		var callers sync.WaitGroup
 		for i := range 10 {
 			callers.Go(func() { fmt.Fprint(s, i) })
@@ -147,7 +147,7 @@ func TestSlowOutputHoldsNobodyUp(t *testing.T) {
 func TestFailedWritesAreReportedOnceAndCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out, reports := new(output), 0
-		s := New(out, Options{Notice: notice, Failed: func(error) { reports++ }})
+		s := NewSpool(out, SpoolOptions{Notice: notice, Failed: func(error) { reports++ }})
 		for i, err := range []error{nil, syscall.ENOSPC, syscall.ENOSPC, nil, syscall.EPIPE, nil} {
 			out.err = err
 			fmt.Fprint(s, i)

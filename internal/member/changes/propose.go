@@ -38,7 +38,7 @@ func (cs *Changes) changeHere(ctx context.Context, c change) error {
 	err := cs.propose(ctx, c)
 	switch {
 	case err == nil:
-		cs.m.Log.Info(c.describe(cmp.Or(known.Name, "a member")), zap.String("id", raft.FormatID(c.ID)), logmark.Routine)
+		cs.m.Log.Info(c.describe(cmp.Or(known.Name, "a member")), zap.String("id", raft.FormatID(c.ID)), logmark.MarkRoutine)
 		return nil
 	case errors.Is(err, raft.ErrChangeInvalid):
 		return cs.whyInvalid(c)

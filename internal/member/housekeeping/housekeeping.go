@@ -142,7 +142,7 @@ func (l *Loop) reportLapses(keys []string) {
 	for _, key := range keys {
 		if note, ok := l.lapses.AllowKey(key); ok {
 			l.Member.Log.Info("a key that was being refreshed has expired", zap.String("key", seldom.Shorten(key)),
-				note, logmark.Keep, logmark.Clients)
+				note, logmark.MarkKeep, logmark.MarkClients)
 		}
 	}
 }

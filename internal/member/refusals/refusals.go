@@ -143,10 +143,10 @@ func (l *Log) Write(log *zap.Logger, why Reason, describe func() Request) {
 	case why == WarningsDenied, why == HiddenDenied:
 		level = zap.InfoLevel
 	case why == V2Off:
-		level, log = zap.InfoLevel, log.With(logmark.Routine)
+		level, log = zap.InfoLevel, log.With(logmark.MarkRoutine)
 	}
 	log.Log(level, what+why.Text, field("from", r.From), field("user", r.User), field("method", r.Method),
-		field("path", r.Path), field("key", string(r.Key)), field("error", why.Detail), note, logmark.Clients)
+		field("path", r.Path), field("key", string(r.Key)), field("error", why.Detail), note, logmark.MarkClients)
 }
 
 func field(name, text string) zap.Field {

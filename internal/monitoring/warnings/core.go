@@ -79,14 +79,14 @@ func (c *core) Write(line zapcore.Entry, fields []zap.Field) error {
 // record adds a log line to the list, if its level and its marks ask for that.
 func (l *List) record(level zapcore.Level, message string, fields ...zap.Field) {
 	has := func(mark zap.Field) bool { return slices.ContainsFunc(fields, mark.Equals) }
-	wanted := level >= zap.WarnLevel || has(logmark.Keep) || has(logmark.Routine)
-	if !wanted || has(logmark.Omit) {
+	wanted := level >= zap.WarnLevel || has(logmark.MarkKeep) || has(logmark.MarkRoutine)
+	if !wanted || has(logmark.MarkOmit) {
 		return
 	}
 	now := host.Now().UTC()
 	e := Entry{
 		Level: min(level, zap.ErrorLevel).String(), Message: clean(message, maxMessage),
-		First: now, Last: now, Count: 1, Clients: has(logmark.Clients), Routine: has(logmark.Routine),
+		First: now, Last: now, Count: 1, Clients: has(logmark.MarkClients), Routine: has(logmark.MarkRoutine),
 	}
 	e.setDetails(fields)
 	e.classify()

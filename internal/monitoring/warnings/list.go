@@ -43,8 +43,8 @@ type Entry struct {
 	First   time.Time `json:"first"`
 	Last    time.Time `json:"last"`
 	Count   int       `json:"count"`
-	Clients bool      `json:"clients,omitempty"` // see logmark.Clients
-	Routine bool      `json:"routine,omitempty"` // see logmark.Routine
+	Clients bool      `json:"clients,omitempty"` // see logmark.MarkClients
+	Routine bool      `json:"routine,omitempty"` // see logmark.MarkRoutine
 
 	// Serial grows along a List. It is valid only within the process.
 	Serial   uint64        `json:"-"`

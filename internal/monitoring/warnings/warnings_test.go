@@ -40,18 +40,18 @@ func TestWhichLinesAreKept(t *testing.T) {
 	log, _ := Attach(zap.NewNop())
 	log.Warn("warning")
 	log, list := Attach(log)
-	log.Debug("debug", logmark.Keep)
+	log.Debug("debug", logmark.MarkKeep)
 	log.Info("info")
-	log.Info("start", logmark.Routine)
-	log.With(logmark.Keep, zap.Int("n", 1)).Info("marked")
-	log.Error("noisy", logmark.Omit)
+	log.Info("start", logmark.MarkRoutine)
+	log.With(logmark.MarkKeep, zap.Int("n", 1)).Info("marked")
+	log.Error("noisy", logmark.MarkOmit)
 	log.Error("error", zap.Stack("stack"), logmark.Advice("do this"), zap.String("token", "secret"), zap.Error(nil))
 	want(t, list, "1 warning", "1 start", "1 marked n=1", "1 error")
 }
 
 func TestTextIsMadeHarmless(t *testing.T) {
 	log, list := Attach(zap.NewNop())
-	log.Warn("a\x1b[2J\u202e", zap.String("user", "x\" from=y\n"), logmark.Clients)
+	log.Warn("a\x1b[2J\u202e", zap.String("user", "x\" from=y\n"), logmark.MarkClients)
 	log.Warn("url", zap.Error(errors.New(`Get "https://ann:p@ss@host/a?value=secret": EOF`)))
 	log.Warn(logmark.SplitAdvice("no quorum. If they are gone, start one with --force-new-cluster"))
 	log.Warn(logmark.SplitAdvice("10.0.0.7 is silent"))
@@ -72,8 +72,8 @@ func TestRepeatsFormOneEntry(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute)
 		log.Warn("paused")
-		log.Info("expired", logmark.Keep, logmark.Clients)
-		log.Info("expired", logmark.Keep, logmark.Clients)
+		log.Info("expired", logmark.MarkKeep, logmark.MarkClients)
+		log.Info("expired", logmark.MarkKeep, logmark.MarkClients)
 		want(t, list, "3 paused for=38s", "1 paused", "1 expired", "1 expired")
 	})
 }
@@ -83,10 +83,10 @@ func TestBounds(t *testing.T) {
 	long := strings.Repeat("é", 600)
 	log.Error("crash"+long, zap.String("why", long))
 	for i := range 300 {
-		log.Warn("lasting", logmark.Clients)
-		log.Warn(fmt.Sprint(i), logmark.Clients)
+		log.Warn("lasting", logmark.MarkClients)
+		log.Warn(fmt.Sprint(i), logmark.MarkClients)
 	}
-	log.Warn("refused", zap.String("user", long), zap.String("from", "here"), logmark.Clients)
+	log.Warn("refused", zap.String("user", long), zap.String("from", "here"), logmark.MarkClients)
 	all := list.Since(time.Time{})
 	if len(all) != 1+256 || all[0].Level != "error" || all[1].Count != 300 || !strings.HasSuffix(all[256].Details, "from=here") {
 		t.Fatalf("%d entries: %v ... %v", len(all), all[:2], all[len(all)-1])

@@ -18,8 +18,8 @@ func ignoresRefusals(r *http.Request) bool {
 	return strings.HasPrefix(agent, "Patroni") || strings.HasPrefix(agent, "python-urllib3")
 }
 
-// Force prepares the header of a refusal so that the client tries another member.
-func Force(header http.Header, r *http.Request) {
+// ForceFailover prepares the header of a refusal so that the client tries another member.
+func ForceFailover(header http.Header, r *http.Request) {
 	if ignoresRefusals(r) {
 		header.Del("Transfer-Encoding")
 		header.Set("Content-Length", announcedLength)
@@ -27,8 +27,8 @@ func Force(header http.Header, r *http.Request) {
 	}
 }
 
-// Gateway applies Force to the refusals of the v3 API's JSON gateway, while elsewhere returns true.
-func Gateway(gateway http.Handler, elsewhere func() bool) http.Handler {
+// FailoverGateway applies Force to the refusals of the v3 API's JSON gateway, while elsewhere returns true.
+func FailoverGateway(gateway http.Handler, elsewhere func() bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost && ignoresRefusals(r) {
 			w = gatewayWriter{w, r, elsewhere}
@@ -47,7 +47,7 @@ type gatewayWriter struct {
 func (w gatewayWriter) WriteHeader(status int) {
 	refused := status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests
 	if refused && w.elsewhere() {
-		Force(w.Header(), w.request)
+		ForceFailover(w.Header(), w.request)
 	}
 	w.ResponseWriter.WriteHeader(status)
 }

@@ -8,29 +8,29 @@ package pace
 import "time"
 
 const (
-	// Piece is how many bytes a client has to read in each Timeout, on average.
-	Piece = 32 << 10
-	// Timeout is the time for a Piece. No write gets less.
-	Timeout = 30 * time.Second
-	// MaxSaved is how many timeouts a client can save up. It bounds the wait for a client that has
+	// PacePiece is how many bytes a client has to read in each Timeout, on average.
+	PacePiece = 32 << 10
+	// PaceTimeout is the time for a Piece. No write gets less.
+	PaceTimeout = 30 * time.Second
+	// MaxSavedTimeouts is how many timeouts a client can save up. It bounds the wait for a client that has
 	// stopped reading. It has to cover a proxy, whose receive buffer frees half a megabyte at a time.
-	MaxSaved = 30
+	MaxSavedTimeouts = 30
 	// MaxUnsent is how many unsent bytes the socket of a paced response may hold. Without that limit,
 	// Linux buffers 4 MB, and wakes the writer only when a third of the buffer is free.
-	MaxUnsent = 2 * Piece
+	MaxUnsent = 2 * PacePiece
 )
 
-// Schedule gives the writes of one response their deadlines. The zero Schedule is ready for use.
-type Schedule struct {
+// Pace gives the writes of one response their deadlines. The zero Schedule is ready for use.
+type Pace struct {
 	due time.Time // when the slowest acceptable client has read all bytes so far
 }
 
 // Next returns the deadline for writing n more bytes. timeout is Timeout, except in tests.
-func (s *Schedule) Next(n int, timeout time.Duration) time.Time {
+func (s *Pace) Next(n int, timeout time.Duration) time.Time {
 	now := time.Now()
 	saved := max(0, s.due.Sub(now))
-	earned := timeout * time.Duration(min(n, MaxSaved*Piece)) / Piece
-	allowed := min(saved+earned, MaxSaved*timeout)
+	earned := timeout * time.Duration(min(n, MaxSavedTimeouts*PacePiece)) / PacePiece
+	allowed := min(saved+earned, MaxSavedTimeouts*timeout)
 	s.due = now.Add(allowed)
 	return now.Add(max(allowed, timeout))
 }

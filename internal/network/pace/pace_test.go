@@ -13,14 +13,14 @@ func TestOnlyAClientBelowTheRateMissesADeadline(t *testing.T) {
 		perPiece time.Duration // that the client takes
 		cut      bool
 	}{
-		{1, Timeout, false}, {4, Timeout, false}, {MaxSaved - 1, Timeout, false}, {100, Timeout / 20, false},
-		{1, Timeout * 11 / 10, true}, {4, Timeout * 11 / 10, true}, {100, Timeout, true},
+		{1, PaceTimeout, false}, {4, PaceTimeout, false}, {MaxSavedTimeouts - 1, PaceTimeout, false}, {100, PaceTimeout / 20, false},
+		{1, PaceTimeout * 11 / 10, true}, {4, PaceTimeout * 11 / 10, true}, {100, PaceTimeout, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var s Schedule
+			var s Pace
 			cut := false
 			for piece := range 300 {
-				deadline := s.Next(Piece, Timeout)
+				deadline := s.Next(PacePiece, PaceTimeout)
 				if piece > 0 && piece%c.step == 0 {
 					time.Sleep(time.Duration(c.step) * c.perPiece)
 				}
@@ -35,9 +35,9 @@ func TestOnlyAClientBelowTheRateMissesADeadline(t *testing.T) {
 
 func TestSmallWritesSaveUpLittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var s Schedule
+		var s Pace
 		for range 100 {
-			if left := time.Until(s.Next(100, Timeout)); left != Timeout {
+			if left := time.Until(s.Next(100, PaceTimeout)); left != PaceTimeout {
 				t.Fatalf("a write gets %v", left)
 			}
 		}

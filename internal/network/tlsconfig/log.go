@@ -73,5 +73,5 @@ func (s *Source) ConnState(c net.Conn, state http.ConnState) {
 	}
 	address := c.RemoteAddr().String()
 	host, _, _ := net.SplitHostPort(address) // "" for all that have none
-	s.logFailure("a connection to the "+s.o.Port+" port was refused: the TLS handshake failed", host, address, err, logmark.Clients)
+	s.logFailure("a connection to the "+s.o.Port+" port was refused: the TLS handshake failed", host, address, err, logmark.MarkClients)
 }

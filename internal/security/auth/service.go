@@ -139,7 +139,7 @@ func (s *Service) reportWrong(c Credentials) {
 	if note, ok := s.wrong.AllowClient("", c.User, c.From); ok {
 		name := c.User[:min(len(c.User), 64)]
 		s.log.Warn("wrong user name or password (not every attempt is logged)", zap.String("user", name), zap.String("from", c.From),
-			note, logmark.Clients)
+			note, logmark.MarkClients)
 	}
 }
 

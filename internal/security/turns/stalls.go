@@ -17,12 +17,12 @@ type write struct {
 }
 
 // Writing is called before a request that has a place writes to its client. The caller calls done
-// after the write. A write has stalled once it has taken pace.Timeout. If another request needs the
+// after the write. A write has stalled once it has taken pace.PaceTimeout. If another request needs the
 // place then, the Queue calls abort, which has to make the write fail and must not block. abort is
 // never called after done has returned.
 func (q *Queue) Writing(abort func()) (done func()) {
 	w := &write{abort: abort}
-	timer := time.AfterFunc(pace.Timeout, func() { q.noteStalled(w) })
+	timer := time.AfterFunc(pace.PaceTimeout, func() { q.noteStalled(w) })
 	return func() {
 		timer.Stop()
 		q.mu.Lock()

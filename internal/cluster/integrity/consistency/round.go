@@ -215,7 +215,7 @@ func (c *Checker) logChanges(before, now *verdict.Verdict) {
 	}
 	for id := range before.Findings {
 		if _, still := now.Findings[id]; !still {
-			c.options.Logger.Info("the alarm CORRUPT has ended for "+name(id), logmark.Keep)
+			c.options.Logger.Info("the alarm CORRUPT has ended for "+name(id), logmark.MarkKeep)
 		}
 	}
 }

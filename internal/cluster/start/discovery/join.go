@@ -111,7 +111,7 @@ func (s Service) find(ctx context.Context, self *member) ([]config.Member, error
 			pause = firstWait
 		}
 		s.Logger.Error("discovery: error connecting to "+c.token.Redacted()+", retrying in "+pause.String(), zap.Error(err),
-			logmark.Omit)
+			logmark.MarkOmit)
 		if !wait.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}

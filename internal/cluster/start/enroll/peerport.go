@@ -78,7 +78,7 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request, certified bool
 	if refusesToken(err) {
 		if note, ok := s.wrongTokens.AllowClient("", "", from); ok {
 			s.log.Warn("refused a machine that wants to join (not every attempt is logged)", zap.String("from", from), zap.Error(err),
-				note, logmark.Clients)
+				note, logmark.MarkClients)
 		}
 	}
 	if err != nil {

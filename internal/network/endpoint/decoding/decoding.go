@@ -8,17 +8,19 @@ import (
 	"io"
 )
 
-// Func decodes the body of a successful answer. After a failure it may get that of another server.
-type Func func(body io.Reader, into any) error
+// Decoder decodes the body of a successful answer. After a failure it may get that of another server.
+type Decoder func(body io.Reader, into any) error
 
-type key struct{}
+type decoderKey struct{}
 
-// With returns a context whose answers f decodes.
-func With(ctx context.Context, f Func) context.Context { return context.WithValue(ctx, key{}, f) }
+// WithDecoder returns a context whose answers f decodes.
+func WithDecoder(ctx context.Context, f Decoder) context.Context {
+	return context.WithValue(ctx, decoderKey{}, f)
+}
 
-// JSON decodes a body with the function of ctx, or else at once.
-func JSON(ctx context.Context, body io.Reader, into any) error {
-	if f, ok := ctx.Value(key{}).(Func); ok {
+// DecodeJSON decodes a body with the function of ctx, or else at once.
+func DecodeJSON(ctx context.Context, body io.Reader, into any) error {
+	if f, ok := ctx.Value(decoderKey{}).(Decoder); ok {
 		return f(body, into)
 	}
 	return json.NewDecoder(body).Decode(into)

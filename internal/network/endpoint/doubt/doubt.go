@@ -7,35 +7,35 @@ import (
 	"sync/atomic"
 )
 
-// Err matches each error that Mark returns.
-var Err = errors.New("it is unknown whether the write was carried out")
+// ErrInDoubt matches each error that Mark returns.
+var ErrInDoubt = errors.New("it is unknown whether the write was carried out")
 
-type marked struct{ error }
+type inDoubt struct{ error }
 
-func (m marked) Unwrap() []error { return []error{m.error, Err} }
+func (m inDoubt) Unwrap() []error { return []error{m.error, ErrInDoubt} }
 
-type trackKey struct{}
+type doubtKey struct{}
 
-// Mark returns an error that matches both err and Err. It keeps the text of err, which scripts for
+// MarkInDoubt returns an error that matches both err and Err. It keeps the text of err, which scripts for
 // etcd's client compare. ctx is the context of the write.
-func Mark(ctx context.Context, err error) error {
-	if seen, ok := ctx.Value(trackKey{}).(*atomic.Bool); ok {
+func MarkInDoubt(ctx context.Context, err error) error {
+	if seen, ok := ctx.Value(doubtKey{}).(*atomic.Bool); ok {
 		seen.Store(true)
 	}
-	return marked{err}
+	return inDoubt{err}
 }
 
-// MarkIfTracked is for package client. Other Go programs compare its errors with ==, and assert
+// MarkInDoubtIfTracked is for package client. Other Go programs compare its errors with ==, and assert
 // their types, so only Pando's own commands get marked errors.
-func MarkIfTracked(ctx context.Context, err error) error {
-	if ctx.Value(trackKey{}) == nil {
+func MarkInDoubtIfTracked(ctx context.Context, err error) error {
+	if ctx.Value(doubtKey{}) == nil {
 		return err
 	}
-	return Mark(ctx, err)
+	return MarkInDoubt(ctx, err)
 }
 
-// Track returns a context that sets seen when one of its writes is marked. A command that retries,
+// TrackDoubt returns a context that sets seen when one of its writes is marked. A command that retries,
 // or writes concurrently, may fail with another error than the marked one.
-func Track(ctx context.Context, seen *atomic.Bool) context.Context {
-	return context.WithValue(ctx, trackKey{}, seen)
+func TrackDoubt(ctx context.Context, seen *atomic.Bool) context.Context {
+	return context.WithValue(ctx, doubtKey{}, seen)
 }

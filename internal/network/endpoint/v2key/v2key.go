@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// Name returns a key as the server's responses spell it. It begins with a slash, and has no empty
+// KeyName returns a key as the server's responses spell it. It begins with a slash, and has no empty
 // element, no "." and no "..". A ".." never leads above the root.
-func Name(typed string) string { return path.Clean("/" + typed) }
+func KeyName(typed string) string { return path.Clean("/" + typed) }
 
-// Clean returns a key as a request spells it. That is its Name, with a final slash if one was typed.
+// CleanKey returns a key as a request spells it. That is its Name, with a final slash if one was typed.
 // Roles need the slash: the pattern /app/* covers /app/, but not /app.
-func Clean(typed string) string {
-	name := Name(typed)
+func CleanKey(typed string) string {
+	name := KeyName(typed)
 	if strings.HasSuffix(typed, "/") && name != "/" {
 		return name + "/"
 	}

@@ -3,17 +3,17 @@ package v3path
 
 import "strings"
 
-// Prefix is the current prefix of the JSON routes.
-const Prefix = "/v3/"
+// V3Prefix is the current prefix of the JSON routes.
+const V3Prefix = "/v3/"
 
-// oldPrefixes are the defaults of clients that were written for etcd 3.3 and 3.2.
-var oldPrefixes = [...]string{"/v3beta/", "/v3alpha/"}
+// oldV3Prefixes are the defaults of clients that were written for etcd 3.3 and 3.2.
+var oldV3Prefixes = [...]string{"/v3beta/", "/v3alpha/"}
 
-// Canonical replaces an old prefix with Prefix. It returns any other path unchanged.
-func Canonical(path string) string {
-	for _, old := range oldPrefixes {
+// CanonicalV3Path replaces an old prefix with Prefix. It returns any other path unchanged.
+func CanonicalV3Path(path string) string {
+	for _, old := range oldV3Prefixes {
 		if route, found := strings.CutPrefix(path, old); found {
-			return Prefix + route
+			return V3Prefix + route
 		}
 	}
 	return path

@@ -47,8 +47,8 @@ const noRoute = "404 page not found"
 var ownBody = regexp.MustCompile(
 	`^(\{"errorCode":(100|300),|\{"message":"(etcdserver|proxy|httpproxy): |` + noRoute + `: the v2 API is off)`)
 
-// Of says what a response proves.
-func Of(r Response) Verdict {
+// VerdictOf says what a response proves.
+func VerdictOf(r Response) Verdict {
 	switch {
 	case r.Status < http.StatusMultipleChoices:
 		return Done
@@ -75,17 +75,17 @@ func (r Response) FromMember() bool {
 // peekBytes is how much of a body Head returns.
 const peekBytes = 512
 
-// Peek describes a response, whose body can still be read whole. It waits only for an error's body.
-func Peek(resp *http.Response) Response {
+// PeekResponse describes a response, whose body can still be read whole. It waits only for an error's body.
+func PeekResponse(resp *http.Response) Response {
 	r := Response{Status: resp.StatusCode, Header: resp.Header}
 	if r.Status >= http.StatusBadRequest {
-		r.Body = Head(resp)
+		r.Body = StartOfBody(resp)
 	}
 	return r
 }
 
-// Head waits for the beginning of a body, which can still be read whole.
-func Head(resp *http.Response) string {
+// StartOfBody waits for the beginning of a body, which can still be read whole.
+func StartOfBody(resp *http.Response) string {
 	body := bufio.NewReaderSize(resp.Body, peekBytes)
 	resp.Body = struct {
 		io.Reader

@@ -38,7 +38,7 @@ func TestOf(t *testing.T) {
 		},
 	} {
 		for _, r := range responses {
-			if got := Of(r); got != want {
+			if got := VerdictOf(r); got != want {
 				t.Errorf("%+v: the verdict is %d, want %d", r, got, want)
 			}
 		}

@@ -73,13 +73,13 @@ func (n *Network) Refuse(prefix string) { n.change(func() { n.refused = prefix }
 type Host struct {
 	n     *Network
 	name  string
-	ports map[string]*inbox.Listener // by address
+	ports map[string]*inbox.Inbox // by address
 	dead  bool
 }
 
 // Host returns a host, which replaces any earlier one of that name.
 func (n *Network) Host(name string) *Host {
-	h := &Host{n: n, name: name, ports: map[string]*inbox.Listener{}}
+	h := &Host{n: n, name: name, ports: map[string]*inbox.Inbox{}}
 	n.change(func() { n.hosts[name] = h })
 	return h
 }
@@ -106,7 +106,7 @@ func (h *Host) Revive() { h.n.change(func() { h.dead, h.n.hosts[h.name] = false,
 
 // Listen implements host.Network.
 func (h *Host) Listen(address string) net.Listener {
-	l := inbox.New()
+	l := inbox.NewInbox()
 	h.n.change(func() { h.ports[address] = l })
 	return l
 }
