@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 // errorLog takes the lines of an http.Server. A handler's panic is an error. The other lines are
@@ -17,7 +17,7 @@ func (e errorLog) Write(message []byte) (int, error) {
 	text := strings.TrimSpace(string(message))
 	if strings.HasPrefix(text, "http: panic") || strings.HasPrefix(text, "http2: panic") {
 		reason, stack, _ := strings.Cut(text, "\n")
-		e.log.Error("panic while serving a request", zap.String("panic", reason), zap.String("stack", stack), logmark.MarkClients)
+		e.log.Error("panic while serving a request", zap.String("panic", reason), zap.String("stack", stack), logging.MarkClients)
 	} else {
 		e.log.Debug(text)
 	}

@@ -5,7 +5,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 // loop owns the RawNode. It never waits for the disk or the state machine: their work queues here.
@@ -190,7 +190,7 @@ func (l *loop) leaderChanged(s *etcdraft.SoftState) {
 	if s.Lead != l.leader {
 		mark := zap.Skip()
 		if s.Lead == l.self { // one member's line is enough for `pando status`
-			mark = logmark.MarkRoutine
+			mark = logging.MarkRoutine
 		}
 		l.log.Info(l.describeLeader(s.Lead), zap.Uint64("term", l.term), mark)
 		l.cfg.Observer.LeaderChanged(s.Lead)

@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/raft/wal"
 )
 
@@ -239,7 +239,7 @@ func (l *loop) noteSpace() {
 	case full && !wasFull:
 		l.log.Error("the next log segment cannot be prepared: writes are refused until there is room", zap.Error(l.toDisk.noSpace))
 	case l.toDisk.noSpace == nil && wasFull:
-		l.log.Info("the next log segment could be prepared: writes are accepted again", logmark.MarkKeep)
+		l.log.Info("the next log segment could be prepared: writes are accepted again", logging.MarkKeep)
 	}
 	l.n.queue.setFull(l.toDisk.noSpace)
 }

@@ -33,7 +33,7 @@ import (
 	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/host/memory"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/member"
 	"pando/internal/member/changes"
 	"pando/internal/member/clock"
@@ -287,7 +287,7 @@ func (p *parts) failureForPeers() string {
 	if ordered || restarts {
 		return ""
 	}
-	finding, _ := logmark.SplitAdvice(err.Error())
+	finding, _ := logging.SplitAdvice(err.Error())
 	return finding
 }
 

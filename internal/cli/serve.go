@@ -18,8 +18,7 @@ import (
 	"pando/internal/cli/process"
 	"pando/internal/cluster/takeover"
 	"pando/internal/host"
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/spool"
+	"pando/internal/logging"
 	"pando/internal/monitoring/warnings"
 	"pando/raft"
 	"pando/server"
@@ -53,7 +52,7 @@ func serve(p *program, args []string) int {
 	log, _ = warnings.Attach(log) // the server takes the list over, with the warnings about the settings
 	defer func() { _ = log.Sync() }()
 	zap.RedirectStdLog(log) // net/http's client logs there, for example a response that nobody has asked for
-	log.Info("starting Pando "+config.Version, zap.String("name", cfg.Name), logmark.MarkRoutine)
+	log.Info("starting Pando "+config.Version, zap.String("name", cfg.Name), logging.MarkRoutine)
 	for _, n := range cfg.Notes {
 		log.Log(n.Level, n.Text, markOf(n))
 	}
@@ -68,7 +67,7 @@ func serve(p *program, args []string) int {
 	case err != nil:
 		log.Error("fatal", zap.Error(err))
 		if cfg.LogLevel > zap.ErrorLevel { // the reason for an exit is told at every level
-			errOut := spool.NewSpool(zapcore.AddSync(p.errOut), spool.SpoolOptions{})
+			errOut := logging.NewSpool(zapcore.AddSync(p.errOut), logging.SpoolOptions{})
 			fmt.Fprintln(errOut, "fatal:", err)
 			_ = errOut.Sync()
 		}
@@ -81,7 +80,7 @@ func serve(p *program, args []string) int {
 // markOf keeps the warnings about etcd's ignored settings out of `pando status`.
 func markOf(n config.Note) zap.Field {
 	if strings.Contains(n.Text, "has no meaning for pando") {
-		return logmark.MarkOmit
+		return logging.MarkOmit
 	}
 	return zap.Skip()
 }
@@ -126,7 +125,7 @@ func runServer(cfg *config.Config, log *zap.Logger, setLevel func(name string) b
 			process.ReleaseProgram()
 		case sig := <-signals:
 			signal.Reset(process.StopSignals...)
-			log.Info("received "+sig.String()+" signal, shutting down...", zap.String("signal", sig.String()), logmark.MarkRoutine)
+			log.Info("received "+sig.String()+" signal, shutting down...", zap.String("signal", sig.String()), logging.MarkRoutine)
 			process.Notify(daemon.SdNotifyStopping, log)
 			return sig, p.Close()
 		case <-p.Failed():

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3alarm"
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 // raisedAlarms are the alarms in the database. Whoever applies the log keeps a copy of the list, so
@@ -30,7 +30,7 @@ func (r *raisedAlarms) update(log *zap.Logger) {
 		}
 	}
 	if len(before) > 0 && len(now) == 0 {
-		log.Info("all alarms are disarmed", logmark.MarkKeep)
+		log.Info("all alarms are disarmed", logging.MarkKeep)
 	}
 }
 

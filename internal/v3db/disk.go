@@ -13,7 +13,7 @@ import (
 
 	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 // A disk that fills up stops the database in steps:
@@ -77,7 +77,7 @@ func (d *diskRoom) untilRoom(try func() error) error {
 		}
 	}
 	if err == nil {
-		d.log.Info("the disk has room for the v3 database again", logmark.MarkKeep)
+		d.log.Info("the disk has room for the v3 database again", logging.MarkKeep)
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 
 	"pando/internal/host/diskspace"
 	"pando/internal/host/memory"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 // Space decides which proposals have room, in the quota, the memory and the disk. Any goroutine may use it.
@@ -175,7 +175,7 @@ func (p *Space) tell(why string) {
 	switch {
 	case why == "" && p.told.IsZero() || time.Since(p.told) < tellEvery:
 	case why == "":
-		p.log.Info("the v3 API takes keys again: there is room", logmark.MarkKeep)
+		p.log.Info("the v3 API takes keys again: there is room", logging.MarkKeep)
 		p.told = time.Time{}
 	default:
 		p.log.Error("the v3 API takes no keys: " + why)

@@ -10,8 +10,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/network/admission"
 	"pando/internal/wait"
 )
@@ -110,7 +109,7 @@ func (t *Transport) membersOnly(sender func(*http.Request) (uint64, *refusal), r
 
 // logRefusal warns, unless a change of the members explains the refusal: they learn of it one by one.
 func (t *Transport) logRefusal(r *http.Request, refused *refusal) {
-	from := seldom.Shorten(r.Header.Get("X-Server-From"))
+	from := logging.Shorten(r.Header.Get("X-Server-From"))
 	switch refused {
 	case errNotYet, errProcessing:
 	case errGone, errRemoved:
@@ -121,8 +120,8 @@ func (t *Transport) logRefusal(r *http.Request, refused *refusal) {
 				zap.String("remote", r.RemoteAddr))
 		})
 	default:
-		t.warnSeldom("refused a request of a peer", zap.String("path", seldom.Shorten(r.URL.Path)), zap.String("remote", r.RemoteAddr),
-			zap.String("from", from), zap.Int("status", refused.status), zap.Error(refused), logmark.MarkClients)
+		t.warnSeldom("refused a request of a peer", zap.String("path", logging.Shorten(r.URL.Path)), zap.String("remote", r.RemoteAddr),
+			zap.String("from", from), zap.Int("status", refused.status), zap.Error(refused), logging.MarkClients)
 	}
 }
 

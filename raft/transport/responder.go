@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/network/responder"
 )
 
@@ -79,7 +79,7 @@ func (t *Transport) logForeign(err error) {
 	case foreign.FromGateway():
 		t.log.Info(foreign.Error(), dropped)
 	default:
-		t.log.Warn(foreign.Error(), logmark.Advice("This member ignores that server. Check the peer URL, DNS, and "+
+		t.log.Warn(foreign.Error(), logging.Advice("This member ignores that server. Check the peer URL, DNS, and "+
 			"any proxy between the members (docs/reference/troubleshooting.md)"), dropped)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 )
 
 var errStopped = errors.New("transport: stopped")
@@ -45,11 +45,11 @@ type Transport struct {
 
 	held       presences
 	streams    streams
-	failures   sync.Map       // the cause for LastFailure, by the peer's ID in hex
-	streaming  sync.Map       // since when streams have been up without a failure, by the same key
-	lines      seldom.Limiter // of warnings, by their message
-	strangers  seldom.Limiter // of the lines about foreign responses
-	nonMembers rate.Sometimes // limits the lines about senders that are not members
+	failures   sync.Map        // the cause for LastFailure, by the peer's ID in hex
+	streaming  sync.Map        // since when streams have been up without a failure, by the same key
+	lines      logging.Limiter // of warnings, by their message
+	strangers  logging.Limiter // of the lines about foreign responses
+	nonMembers rate.Sometimes  // limits the lines about senders that are not members
 
 	clocks clocks
 
@@ -75,7 +75,7 @@ func New(cfg Config) (*Transport, error) {
 		messages:   make(slots, maxMessages),
 		peers:      map[uint64]*peer{},
 		remotes:    map[uint64][]string{},
-		lines:      seldom.Limiter{PerMinute: 5},
+		lines:      logging.Limiter{PerMinute: 5},
 		nonMembers: rate.Sometimes{Interval: time.Minute},
 	}
 	t.Announce(cfg.PeerURLs)

@@ -21,7 +21,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/internal/host/memory"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/store"
 	"pando/tree"
 )
@@ -193,7 +193,7 @@ func (q *Quota) Refused(refusal *store.Error) *store.Error {
 	q.refused.Add(1)
 	q.warning.Do(func() {
 		q.log.Warn("writes that make the v2 tree larger are refused: "+refusal.Cause, zap.String("largest directories", fmt.Sprint(q.largest())),
-			logmark.MarkClients)
+			logging.MarkClients)
 	})
 	return refusal
 }

@@ -9,7 +9,7 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
 	"pando/internal/backup/past"
-	"pando/internal/logging/slowlog"
+	"pando/internal/logging"
 	"pando/internal/member/clock"
 	"pando/internal/monitoring/tracing"
 	"pando/internal/security/access"
@@ -64,7 +64,7 @@ type Handler struct {
 	server    member
 	gate      *gate.Gate
 	clusterID []string // the header's value
-	slow      *slowlog.SlowLog
+	slow      *logging.SlowLog
 	answered  func(method string, status int, took time.Duration)
 }
 
@@ -72,6 +72,6 @@ type Handler struct {
 func New(s member, g *gate.Gate, o Options) *Handler {
 	return &Handler{
 		Options: o, server: s, gate: g, clusterID: []string{wire.HexID(s.ClusterID())},
-		slow: slowlog.NewSlowLog(o.Slow, g.Logger), answered: o.Observer.Route("keys"),
+		slow: logging.NewSlowLog(o.Slow, g.Logger), answered: o.Observer.Route("keys"),
 	}
 }

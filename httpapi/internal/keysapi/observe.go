@@ -7,8 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/slowlog"
+	"pando/internal/logging"
 	"pando/internal/security/traffic"
 	"pando/raft"
 )
@@ -65,7 +64,7 @@ func (h *Handler) logIfSlow(r *http.Request, p *progress, took time.Duration) {
 // slowRequest says where the time went.
 func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 	fields := []zap.Field{
-		zap.String("method", r.Method), zap.String("path", r.URL.Path[:min(len(r.URL.Path), slowlog.MaxName)]),
+		zap.String("method", r.Method), zap.String("path", r.URL.Path[:min(len(r.URL.Path), logging.MaxText)]),
 		zap.String("remote", r.RemoteAddr), zap.Int("status", p.status),
 		zap.Duration("took", took), zap.Duration("request", p.parsed),
 	}
@@ -78,10 +77,10 @@ func slowRequest(r *http.Request, p *progress, took time.Duration) []zap.Field {
 	if p.timing != (raft.Timing{}) {
 		fields = append(fields, zap.Duration("queue", p.timing.Queue), zap.Duration("fsync+network", p.timing.Commit), zap.Duration("apply", p.timing.Apply))
 	} else if p.status >= http.StatusInternalServerError {
-		fields = append(fields, slowlog.Unanswered())
+		fields = append(fields, logging.Unanswered())
 	}
 	if p.status >= http.StatusInternalServerError { // the recent warnings list the failure
-		fields = append(fields, logmark.MarkOmit)
+		fields = append(fields, logging.MarkOmit)
 	}
 	if p.executed > 0 {
 		fields = append(fields, zap.Duration("log", p.executed-p.parsed-p.password))

@@ -15,8 +15,7 @@ import (
 
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/slowlog"
+	"pando/internal/logging"
 	"pando/internal/security/access"
 	"pando/raft"
 	"pando/store"
@@ -69,7 +68,7 @@ func TestSlowRequests(t *testing.T) {
 	logs.TakeAll()
 	g = &apitest.Rig{Member: s.Member, Handler: httpapi.New(s, options)}
 	g.Request("PUT", long, "")
-	if path := logs.All()[0].ContextMap()["path"]; path != long[:slowlog.MaxName] {
+	if path := logs.All()[0].ContextMap()["path"]; path != long[:logging.MaxText] {
 		t.Errorf("%v is logged of a long path", path)
 	}
 	if line.Level != zapcore.WarnLevel || line.Message != "slow request" {
@@ -112,7 +111,7 @@ func TestTimeoutIsNotListedAsSlow(t *testing.T) {
 	g := &apitest.Rig{Member: m, Handler: httpapi.New(expiring{m}, httpapi.Options{Slow: time.Nanosecond, Logger: zap.New(core)})}
 	g.Request("GET", "/v2/keys/missing", "")
 	g.Request("PUT", "/v2/keys/a", "value=1")
-	omitted := logs.FilterMessage("slow request").FilterField(logmark.MarkOmit).All()
+	omitted := logs.FilterMessage("slow request").FilterField(logging.MarkOmit).All()
 	if len(omitted) != 1 || omitted[0].ContextMap()["method"] != "PUT" {
 		t.Errorf("the timeline omits %v, want only the PUT", omitted)
 	}

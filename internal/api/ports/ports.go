@@ -15,7 +15,7 @@ import (
 	"pando/httpapi"
 	"pando/internal/api/httpserver"
 	"pando/internal/host"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/monitoring/certexpiry"
 	"pando/internal/network/tlsconfig"
 	"pando/raft/transport"
@@ -53,7 +53,7 @@ type Ports struct {
 
 	presented certexpiry.Clients
 	warnings  certexpiry.Warnings
-	strays    seldom.Limiter
+	strays    logging.Limiter
 
 	clients, peers, metrics port
 	front                   *httpserver.Server // nil until ServeClients

@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 // crowdedFor is how long a port counts as crowded after it has refused a connection.
@@ -22,7 +22,7 @@ type refusals struct {
 // limit bounds a port's connections, and logs its refusals once a minute.
 func (p *Ports) limit(at *port, n int, warning string) {
 	r := &at.refused
-	finding, advice := logmark.SplitAdvice(warning)
+	finding, advice := logging.SplitAdvice(warning)
 	at.limit(n, func(held *holders) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -31,7 +31,7 @@ func (p *Ports) limit(at *port, n int, warning string) {
 		if time.Since(r.logged) >= time.Minute {
 			r.logged = r.last
 			p.log.Warn(finding, held.largest(), zap.Int("limit", n), zap.Uint64("refused so far", r.count),
-				advice, logmark.MarkClients)
+				advice, logging.MarkClients)
 		}
 	})
 }

@@ -9,8 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	v3 "pando/internal/api/v3"
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 )
 
 // logStray warns, once a minute for each reason and client, of a URL with a wrong scheme, host or port.
@@ -18,12 +17,12 @@ func (p *Ports) logStray(reason, from string, detail zap.Field) {
 	host, _, _ := net.SplitHostPort(from) // "" for a Unix socket
 	note, ok := p.strays.AllowClient(reason, "", host)
 	if ok {
-		p.log.Warn("a request was refused: "+reason, zap.String("from", from), detail, note, logmark.MarkClients)
+		p.log.Warn("a request was refused: "+reason, zap.String("from", from), detail, note, logging.MarkClients)
 	}
 }
 
 func (p *Ports) logWrongHost(r *http.Request) {
-	p.logStray("its host is not in --host-whitelist", r.RemoteAddr, zap.String("host", seldom.Shorten(r.Host)))
+	p.logStray("its host is not in --host-whitelist", r.RemoteAddr, zap.String("host", logging.Shorten(r.Host)))
 }
 
 // logWrongPort wraps the handler of the peer port. A gRPC client's connection begins with the method PRI.

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/net/http2"
 
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/network/endpoint/verdict"
 )
 
@@ -96,7 +96,7 @@ func isPastDeadline(err error) bool {
 func (p *Proxy) leave(order *endpoints, e *upstream, why string) {
 	if order.putLast(e, p.cfg.FailureWait) {
 		p.log.Warn("proxy: preferring other endpoints",
-			zap.String("url", e.text), zap.Bool("grpc", order.rpc), zap.String("reason", seldom.Shorten(why)))
+			zap.String("url", e.text), zap.Bool("grpc", order.rpc), zap.String("reason", logging.Shorten(why)))
 	}
 }
 

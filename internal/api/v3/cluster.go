@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/network/urls"
 	"pando/store"
 )
@@ -146,7 +146,7 @@ func (m *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 		if err := m.member.MoveLeader(ctx, r.TargetID); err != nil {
 			return nil, asStatus(err)
 		}
-		m.log.Info("a client has moved the leadership to "+members[i].Name, logmark.MarkRoutine, logmark.MarkClients)
+		m.log.Info("a client has moved the leadership to "+members[i].Name, logging.MarkRoutine, logging.MarkClients)
 	}
 	return &pb.MoveLeaderResponse{Header: m.header(0)}, nil
 }

@@ -8,8 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/v3db"
 	"pando/raft"
 )
@@ -59,7 +58,7 @@ type core struct {
 	reader  *v3db.Reader
 	options Options
 	log     *zap.Logger
-	lines   seldom.Limiter  // of warnSeldom
+	lines   logging.Limiter // of warnSeldom
 	life    context.Context // of what the member does by itself; ends when a stop begins
 	wg      sync.WaitGroup  // Close waits for it
 }
@@ -67,7 +66,7 @@ type core struct {
 // warnSeldom logs a warning that clients can cause at any rate.
 func (c *core) warnSeldom(message string, fields ...zap.Field) {
 	if dropped, ok := c.lines.Allow(message); ok {
-		c.log.Warn(message, append(fields, dropped, logmark.MarkClients)...)
+		c.log.Warn(message, append(fields, dropped, logging.MarkClients)...)
 	}
 }
 

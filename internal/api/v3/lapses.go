@@ -9,8 +9,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 )
 
 // lapseKeys bounds the keys that a line names.
@@ -18,7 +17,7 @@ const lapseKeys = 3
 
 // lapses logs the expiry of leases that this member has renewed as the leader.
 type lapses struct {
-	lines seldom.Limiter
+	lines logging.Limiter
 
 	mu      sync.Mutex
 	renewed map[lease.LeaseID]bool
@@ -55,8 +54,8 @@ func (s *lapses) expired(log *zap.Logger, l *lease.Lease, keys []string) {
 	slices.Sort(keys)
 	keys = keys[:min(len(keys), lapseKeys)]
 	for i, key := range keys {
-		keys[i] = seldom.Shorten(key)
+		keys[i] = logging.Shorten(key)
 	}
 	log.Info("a lease that was being refreshed has expired", zap.Strings("keys", keys),
-		zap.String("lease", strconv.FormatInt(int64(l.ID), 16)), note, logmark.MarkKeep, logmark.MarkClients)
+		zap.String("lease", strconv.FormatInt(int64(l.ID), 16)), note, logging.MarkKeep, logging.MarkClients)
 }

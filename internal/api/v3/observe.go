@@ -16,8 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/api/grpcserver"
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/slowlog"
+	"pando/internal/logging"
 	"pando/internal/member/refusals"
 	"pando/internal/security/traffic"
 	"pando/raft"
@@ -49,7 +48,7 @@ type observer struct {
 	*core
 	callers *callers
 	methods map[string]method // complete before the first call
-	slow    *slowlog.SlowLog
+	slow    *logging.SlowLog
 }
 
 // method is what is called for each call of it.
@@ -234,7 +233,7 @@ func expectsRefusal(ctx context.Context, request any, err error) bool {
 func slowCall(ctx *timedContext, method string, request, answer any, err error, took time.Duration) []zap.Field {
 	fields := []zap.Field{zap.String("method", method)}
 	if key := keyOf(request); key != nil {
-		fields = append(fields, zap.ByteString("key", key[:min(len(key), slowlog.MaxName)]))
+		fields = append(fields, zap.ByteString("key", key[:min(len(key), logging.MaxText)]))
 	}
 	fields = append(fields, zap.String("remote", from(ctx)), zap.Stringer("code", status.Code(err)), zap.Duration("took", took))
 	if c := ctx.client; c != nil && c.User != "" {
@@ -246,10 +245,10 @@ func slowCall(ctx *timedContext, method string, request, answer any, err error, 
 	if t := ctx.timing; t != (raft.Timing{}) {
 		fields = append(fields, zap.Duration("queue", t.Queue), zap.Duration("fsync+network", t.Commit), zap.Duration("apply", t.Apply))
 	} else if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
-		fields = append(fields, slowlog.Unanswered())
+		fields = append(fields, logging.Unanswered())
 	}
 	if refusals.V3(err).Failed && !isProbe(ctx, request) { // the recent warnings list the failure
-		fields = append(fields, logmark.MarkOmit)
+		fields = append(fields, logging.MarkOmit)
 	}
 	if m, ok := answer.(proto.Message); ok && err == nil {
 		fields = append(fields, zap.Int("bytes", proto.Size(m)+grpcserver.CallOf(ctx).Appended()))

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/metadata"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 func TestProbeMarkExcusesOnlyTheCallsThatClientsMark(t *testing.T) {
@@ -31,7 +31,7 @@ func TestProbeMarkExcusesOnlyTheCallsThatClientsMark(t *testing.T) {
 func TestTimeoutIsNotListedAsSlow(t *testing.T) {
 	for err, want := range map[error]bool{nil: false, rpctypes.ErrGRPCKeyNotFound: false, rpctypes.ErrGRPCTimeout: true} {
 		fields := slowCall(&timedContext{Context: t.Context()}, pb.KV_Put_FullMethodName, &pb.PutRequest{}, nil, err, time.Minute)
-		if got := slices.ContainsFunc(fields, logmark.MarkOmit.Equals); got != want {
+		if got := slices.ContainsFunc(fields, logging.MarkOmit.Equals); got != want {
 			t.Errorf("%v: omitted from the timeline: %t", err, got)
 		}
 	}

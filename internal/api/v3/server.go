@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"pando/internal/api/grpcserver"
-	"pando/internal/logging/slowlog"
+	"pando/internal/logging"
 	"pando/internal/member/leaderless"
 	"pando/internal/v3db"
 )
@@ -54,7 +54,7 @@ func NewServer(m Member, d *v3db.Database, o Options) *Server {
 	writes := &proposer{c, who, v3db.NewPreflight(d, m)}
 	s := &Server{
 		service:  service{c, who, &authorizer{c, who, leaders}, writes},
-		observer: &observer{c, who, map[string]method{}, slowlog.NewSlowLog(o.Slow, o.Logger)},
+		observer: &observer{c, who, map[string]method{}, logging.NewSlowLog(o.Slow, o.Logger)},
 		primary:  &primary{core: c, proposer: writes, lapses: newLapses()},
 		cancel:   cancel,
 		sockets:  newOpenSockets(),

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/logging/slowlog"
+	"pando/internal/logging"
 	"pando/internal/monitoring/tracing"
 	"pando/raft"
 )
@@ -32,7 +32,7 @@ func (o *observer) traceUnary(ctx context.Context, request any, info *grpc.Unary
 		span.WriteStages(t.timing.Queue, t.timing.Commit, t.timing.Apply, took)
 	}
 	if key := keyOf(request); key != nil {
-		span.Set(tracing.Text("etcd.key", string(key[:min(len(key), slowlog.MaxName)])))
+		span.Set(tracing.Text("etcd.key", string(key[:min(len(key), logging.MaxText)])))
 	}
 	endSpan(ctx, span, info.FullMethod, took, err)
 	return answer, err

@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 const (
@@ -53,7 +53,7 @@ func (o *Outcomes) Report(began time.Time, err error) {
 		o.told = time.Now()
 		o.log.Error("the "+o.kind+" failed, will retry", zap.Error(err))
 	case err == nil && o.streak > 0:
-		o.log.Info(o.kind+"s work again", logmark.MarkKeep)
+		o.log.Info(o.kind+"s work again", logging.MarkKeep)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

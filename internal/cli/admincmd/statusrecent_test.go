@@ -19,8 +19,7 @@ import (
 
 	"pando/internal/cli/console"
 	"pando/internal/host/fsys"
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/member/refusals"
 	"pando/internal/monitoring/audit"
 	"pando/internal/monitoring/warnings"
@@ -35,7 +34,7 @@ type witness struct {
 	log      *zap.Logger
 	list     *warnings.List
 	refusals refusals.Log
-	expiries seldom.Limiter
+	expiries logging.Limiter
 }
 
 func newWitness(t *testing.T) *witness {
@@ -52,7 +51,7 @@ func (w *witness) refuse(user, from string) {
 
 func (w *witness) expire(key string) {
 	if note, ok := w.expiries.AllowKey(key); ok {
-		w.log.Info("a key has expired", zap.String("key", key), note, logmark.MarkKeep, logmark.MarkClients)
+		w.log.Info("a key has expired", zap.String("key", key), note, logging.MarkKeep, logging.MarkClients)
 	}
 }
 
@@ -114,7 +113,7 @@ func TestANoisyWeek(t *testing.T) {
 					continue
 				}
 				for _, m := range members {
-					m.log.Warn("the TLS handshake failed", zap.String("address", fmt.Sprint("10.0.0.2:", random.IntN(65536))), logmark.MarkClients)
+					m.log.Warn("the TLS handshake failed", zap.String("address", fmt.Sprint("10.0.0.2:", random.IntN(65536))), logging.MarkClients)
 				}
 			}
 		}

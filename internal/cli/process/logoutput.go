@@ -12,7 +12,7 @@ import (
 	"gopkg.in/natefinch/lumberjack.v2"
 
 	"pando/config"
-	"pando/internal/logging/spool"
+	"pando/internal/logging"
 	"pando/internal/wait"
 )
 
@@ -24,7 +24,7 @@ const openPatience = time.Second
 // holds up neither the server nor the other outputs.
 type logOutputs struct {
 	encoder zapcore.Encoder
-	stderr  *spool.Spool // gets the errors of the other outputs, even if the log goes elsewhere
+	stderr  *logging.Spool // gets the errors of the other outputs, even if the log goes elsewhere
 	all     []zapcore.WriteSyncer
 }
 
@@ -33,7 +33,7 @@ type logOutputs struct {
 // that is missing.
 func openLog(cfg *config.Config, encoder zapcore.Encoder) (o *logOutputs, problems []error) {
 	o = &logOutputs{encoder: encoder}
-	o.stderr = spool.NewSpool(os.Stderr, spool.SpoolOptions{Notice: o.lossNotice})
+	o.stderr = logging.NewSpool(os.Stderr, logging.SpoolOptions{Notice: o.lossNotice})
 	onStderr := false
 	for _, name := range cfg.LogOutputs {
 		if name == config.Stderr {
@@ -60,7 +60,7 @@ func (o *logOutputs) add(name string, rotation *config.LogRotation) error {
 	failed := func(err error) {
 		_, _ = o.stderr.Write(o.warning("cannot write to the log", zap.String("output", name), zap.Error(err)))
 	}
-	o.all = append(o.all, spool.NewSpool(pendingOutput(open), spool.SpoolOptions{Notice: o.lossNotice, Failed: failed}))
+	o.all = append(o.all, logging.NewSpool(pendingOutput(open), logging.SpoolOptions{Notice: o.lossNotice, Failed: failed}))
 	return nil
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/status/overview"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/wait"
 	"pando/raft"
 )
@@ -49,6 +49,6 @@ func (r *Reporter) LogMismatch(ctx context.Context) {
 	}
 	own := overview.Member{ID: raft.FormatID(m.MemberID()), Name: m.Config.Name, PeerURLs: m.Record().PeerURLs}
 	if p, found := d.Worst(&own); found {
-		m.Log.Log(level, p.Text, logmark.Advice(p.Help+" See docs/"+p.Page))
+		m.Log.Log(level, p.Text, logging.Advice(p.Help+" See docs/"+p.Page))
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/member/outcome"
 	"pando/raft"
 	"pando/raft/voters"
@@ -38,7 +38,7 @@ func (cs *Changes) changeHere(ctx context.Context, c change) error {
 	err := cs.propose(ctx, c)
 	switch {
 	case err == nil:
-		cs.m.Log.Info(c.describe(cmp.Or(known.Name, "a member")), zap.String("id", raft.FormatID(c.ID)), logmark.MarkRoutine)
+		cs.m.Log.Info(c.describe(cmp.Or(known.Name, "a member")), zap.String("id", raft.FormatID(c.ID)), logging.MarkRoutine)
 		return nil
 	case errors.Is(err, raft.ErrChangeInvalid):
 		return cs.whyInvalid(c)

@@ -13,8 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/member"
 	"pando/internal/member/clock"
 	"pando/internal/member/v3gate"
@@ -40,7 +39,7 @@ type Loop struct {
 	synced     time.Time // when the clock was last proposed
 	mixedSince time.Time // since when the engine keeps to etcd's rules
 	mixedSaid  bool
-	lapses     seldom.Limiter
+	lapses     logging.Limiter
 }
 
 const (
@@ -141,8 +140,8 @@ func (l *Loop) expire(ctx context.Context, now time.Time) (more bool) {
 func (l *Loop) reportLapses(keys []string) {
 	for _, key := range keys {
 		if note, ok := l.lapses.AllowKey(key); ok {
-			l.Member.Log.Info("a key that was being refreshed has expired", zap.String("key", seldom.Shorten(key)),
-				note, logmark.MarkKeep, logmark.MarkClients)
+			l.Member.Log.Info("a key that was being refreshed has expired", zap.String("key", logging.Shorten(key)),
+				note, logging.MarkKeep, logging.MarkClients)
 		}
 	}
 }

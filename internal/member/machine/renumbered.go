@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/raft/recovery"
 	"pando/store"
 	"pando/store/share"
@@ -137,7 +137,7 @@ func (m *Machine) reportLostWrite(index uint64, c *store.Command) {
 	m.doubtful[strings.Clone(key)] = true
 	m.log.Error("a write with prevIndex may be lost, because `etcdctl backup` has lowered the indexes. "+
 		"`pando dump-log --key` shows it", zap.String("key", strings.TrimPrefix(key, store.KeysPrefix)), zap.Uint64("entry", index),
-		logmark.MarkClients)
+		logging.MarkClients)
 	if len(m.doubtful) == maxDoubtful {
 		m.log.Error("further keys may have lost such writes, and are not named")
 	}

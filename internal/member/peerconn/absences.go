@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/store"
@@ -105,7 +105,7 @@ func (as *absences) left(id uint64, crashed bool, failure string) {
 	case failure != "":
 		as.log.Warn(as.name(id)+" has stopped itself because of an error", zap.String("error", failure))
 	default:
-		as.log.Info(as.name(id)+" has stopped", logmark.MarkRoutine)
+		as.log.Info(as.name(id)+" has stopped", logging.MarkRoutine)
 	}
 }
 
@@ -125,23 +125,23 @@ func (as *absences) look(id uint64, since time.Time, owesGoodbye bool) {
 	switch {
 	case !a.reported.IsZero() && a.met && !metBefore:
 		a.reported = time.Time{}
-		as.log.Info(as.name(id)+" has connected", logmark.MarkRoutine)
+		as.log.Info(as.name(id)+" has connected", logging.MarkRoutine)
 	case !a.reported.IsZero() && since.After(a.reported):
-		mark := logmark.MarkKeep // the end of a trouble matters as much as its warning
+		mark := logging.MarkKeep // the end of a trouble matters as much as its warning
 		if a.stopped {
-			mark = logmark.MarkRoutine
+			mark = logging.MarkRoutine
 		}
 		a.reported, a.stopped = time.Time{}, false
 		as.log.Info(as.name(id)+" is back", mark)
 	case a.lasted >= lostAfter && !a.met && a.reported.IsZero() && cause != "": // members start one by one
 		a.reported = time.Now()
-		as.log.Info(as.name(id)+" cannot be reached yet", at, why, logmark.MarkRoutine)
+		as.log.Info(as.name(id)+" cannot be reached yet", at, why, logging.MarkRoutine)
 	case a.lasted == lostAfter && a.met && a.reported.IsZero():
 		a.reported = time.Now()
 		if owesGoodbye {
 			as.log.Warn(as.name(id)+" does not answer: check its machine and the network", at, why)
 		} else { // a stop of etcd or of an older Pando looks the same
-			as.log.Info(as.name(id)+" has disconnected", at, why, logmark.MarkKeep)
+			as.log.Info(as.name(id)+" has disconnected", at, why, logging.MarkKeep)
 		}
 	case a.lasted%time.Hour == overdueAfter:
 		a.reported, a.stopped = time.Now(), false

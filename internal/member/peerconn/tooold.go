@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/store"
@@ -115,6 +115,6 @@ func (l *Links) note(id uint64, found finding) {
 	before, _ := l.findings.Swap(id, found)
 	if found == tooOld && before != tooOld {
 		l.m.Log.Warn(l.Name(id)+" runs pando 1.0, which cannot work in one cluster with this release",
-			logmark.Advice("This member ignores it until you upgrade it (docs/reference/older-versions.md)"))
+			logging.Advice("This member ignores it until you upgrade it (docs/reference/older-versions.md)"))
 	}
 }

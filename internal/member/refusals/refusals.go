@@ -15,8 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/member/outcome"
 	"pando/store"
 )
@@ -117,7 +116,7 @@ type Request struct {
 }
 
 // Log limits the lines of one API. The zero value is ready, and any goroutine may use it.
-type Log struct{ lines seldom.Limiter }
+type Log struct{ lines logging.Limiter }
 
 // Write warns of a request. It calls describe only if the reason is worth a line.
 func (l *Log) Write(log *zap.Logger, why Reason, describe func() Request) {
@@ -143,15 +142,15 @@ func (l *Log) Write(log *zap.Logger, why Reason, describe func() Request) {
 	case why == WarningsDenied, why == HiddenDenied:
 		level = zap.InfoLevel
 	case why == V2Off:
-		level, log = zap.InfoLevel, log.With(logmark.MarkRoutine)
+		level, log = zap.InfoLevel, log.With(logging.MarkRoutine)
 	}
 	log.Log(level, what+why.Text, field("from", r.From), field("user", r.User), field("method", r.Method),
-		field("path", r.Path), field("key", string(r.Key)), field("error", why.Detail), note, logmark.MarkClients)
+		field("path", r.Path), field("key", string(r.Key)), field("error", why.Detail), note, logging.MarkClients)
 }
 
 func field(name, text string) zap.Field {
 	if text == "" {
 		return zap.Skip()
 	}
-	return zap.String(name, seldom.Shorten(text))
+	return zap.String(name, logging.Shorten(text))
 }

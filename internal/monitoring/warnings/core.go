@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/internal/host"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 )
 
 // omittedFields are not kept, except for a duration such as that of a password check.
-var omittedFields = []string{logmark.AdviceKey, "stack", "value", "password", "token"}
+var omittedFields = []string{logging.AdviceKey, "stack", "value", "password", "token"}
 
 // urlSecrets matches a URL, and captures the parts around its login and before its query string.
 var urlSecrets = regexp.MustCompile(`(://)(?:[^\s"/]*@)?([^\s"?]*)(?:\?[^\s"]*)?`)
@@ -79,14 +79,14 @@ func (c *core) Write(line zapcore.Entry, fields []zap.Field) error {
 // record adds a log line to the list, if its level and its marks ask for that.
 func (l *List) record(level zapcore.Level, message string, fields ...zap.Field) {
 	has := func(mark zap.Field) bool { return slices.ContainsFunc(fields, mark.Equals) }
-	wanted := level >= zap.WarnLevel || has(logmark.MarkKeep) || has(logmark.MarkRoutine)
-	if !wanted || has(logmark.MarkOmit) {
+	wanted := level >= zap.WarnLevel || has(logging.MarkKeep) || has(logging.MarkRoutine)
+	if !wanted || has(logging.MarkOmit) {
 		return
 	}
 	now := host.Now().UTC()
 	e := Entry{
 		Level: min(level, zap.ErrorLevel).String(), Message: clean(message, maxMessage),
-		First: now, Last: now, Count: 1, Clients: has(logmark.MarkClients), Routine: has(logmark.MarkRoutine),
+		First: now, Last: now, Count: 1, Clients: has(logging.MarkClients), Routine: has(logging.MarkRoutine),
 	}
 	e.setDetails(fields)
 	e.classify()

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host/fsys"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/wait"
 )
 
@@ -71,7 +71,7 @@ func (l *List) StartSaving(disk fsys.FS, path string, log *zap.Logger) {
 // StopSaving saves the list for the last time, with the error that has ended the member, if any.
 func (l *List) StopSaving(cause error) {
 	if cause != nil && l.saver.Load() != nil {
-		finding, _ := logmark.SplitAdvice(cause.Error())
+		finding, _ := logging.SplitAdvice(cause.Error())
 		l.record(zap.ErrorLevel, "this member has stopped itself: "+finding)
 	}
 	l.stopSaving(stateStopped)

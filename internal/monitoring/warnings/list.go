@@ -1,6 +1,6 @@
 // Package warnings keeps a member's recent warnings, which `pando status` and the web page show.
 //
-// Attach makes a logger fill a List, whatever the log level is. Package logmark has the fields by
+// Attach makes a logger fill a List, whatever the log level is. Package logging has the fields by
 // which a caller adds or omits a line. No call of the logger waits for a file, unless the line ends
 // the process. Entries name keys, users and clients, so only root may read them once there are
 // passwords. Package audit collects the entries of all members.
@@ -43,8 +43,8 @@ type Entry struct {
 	First   time.Time `json:"first"`
 	Last    time.Time `json:"last"`
 	Count   int       `json:"count"`
-	Clients bool      `json:"clients,omitempty"` // see logmark.MarkClients
-	Routine bool      `json:"routine,omitempty"` // see logmark.MarkRoutine
+	Clients bool      `json:"clients,omitempty"` // see logging.MarkClients
+	Routine bool      `json:"routine,omitempty"` // see logging.MarkRoutine
 
 	// Serial grows along a List. It is valid only within the process.
 	Serial   uint64        `json:"-"`

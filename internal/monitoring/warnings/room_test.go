@@ -10,13 +10,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 func TestEachClientHasItsOwnFewEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, list := Attach(zap.NewNop())
-		log = log.With(logmark.MarkClients)
+		log = log.With(logging.MarkClients)
 		log.Warn("refused", zap.String("user", "patroni"), zap.String("from", "a"))
 		log.Warn("refused", zap.String("user", "cron"), zap.String("from", "a"))
 		log.Warn("refused", zap.String("user", "cron"), zap.String("from", "b"))
@@ -58,7 +58,7 @@ func TestACrashOutlastsOtherNewsOfMembersForAMonth(t *testing.T) {
 		log.Warn("crash")
 		for hour := range 30 * 24 / 2 {
 			time.Sleep(2 * time.Hour)
-			log.Info("this member is the leader", logmark.MarkRoutine)
+			log.Info("this member is the leader", logging.MarkRoutine)
 			log.Warn(fmt.Sprintf("b has been away for %d minutes", 120*hour))
 		}
 		if all := list.Since(time.Time{}); len(all) != perKind || Brief(all)[0].Message != "crash" {
@@ -81,7 +81,7 @@ func story(t *testing.T, lines ...string) (timeline []Entry) {
 			if list := lists[line[:1]]; line[1] == '!' {
 				list.record(zap.WarnLevel, line[3:])
 			} else {
-				list.record(zap.InfoLevel, line[3:], logmark.MarkRoutine)
+				list.record(zap.InfoLevel, line[3:], logging.MarkRoutine)
 			}
 		}
 		for name, list := range lists {

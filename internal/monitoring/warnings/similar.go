@@ -8,8 +8,7 @@ import (
 	"time"
 	"unique"
 
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 )
 
 // Entries can be alike in three degrees. Each degree includes those before it.
@@ -29,7 +28,7 @@ var (
 	keyFields     = []string{"key", "keys"}
 
 	number    = regexp.MustCompile(` \d+ `)
-	limitNote = " " + logmark.LimitReached.Key + "=" + quote(logmark.LimitReached.String)
+	limitNote = " " + logging.LimitReached.Key + "=" + quote(logging.LimitReached.String)
 )
 
 // fieldsOf parses details. Addresses lose their ports.
@@ -80,7 +79,7 @@ func (e *Entry) classify() {
 		message += "\x00" + e.Member
 	case e.isExpiry():
 		source = strings.TrimPrefix(valueOf(keyFields), "[")
-		group = seldom.TopDirectory(source)
+		group = logging.TopDirectory(source)
 	default: // the hint tells one failed handshake from another
 		group, source = valueOf(userFields), valueOf(addressFields)+values["hint"]
 	}

@@ -18,7 +18,7 @@ import (
 
 	"pando/internal/host/fsys"
 	"pando/internal/host/fsys/fsystest"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/test/harness/must"
 )
 
@@ -40,21 +40,21 @@ func TestWhichLinesAreKept(t *testing.T) {
 	log, _ := Attach(zap.NewNop())
 	log.Warn("warning")
 	log, list := Attach(log)
-	log.Debug("debug", logmark.MarkKeep)
+	log.Debug("debug", logging.MarkKeep)
 	log.Info("info")
-	log.Info("start", logmark.MarkRoutine)
-	log.With(logmark.MarkKeep, zap.Int("n", 1)).Info("marked")
-	log.Error("noisy", logmark.MarkOmit)
-	log.Error("error", zap.Stack("stack"), logmark.Advice("do this"), zap.String("token", "secret"), zap.Error(nil))
+	log.Info("start", logging.MarkRoutine)
+	log.With(logging.MarkKeep, zap.Int("n", 1)).Info("marked")
+	log.Error("noisy", logging.MarkOmit)
+	log.Error("error", zap.Stack("stack"), logging.Advice("do this"), zap.String("token", "secret"), zap.Error(nil))
 	want(t, list, "1 warning", "1 start", "1 marked n=1", "1 error")
 }
 
 func TestTextIsMadeHarmless(t *testing.T) {
 	log, list := Attach(zap.NewNop())
-	log.Warn("a\x1b[2J\u202e", zap.String("user", "x\" from=y\n"), logmark.MarkClients)
+	log.Warn("a\x1b[2J\u202e", zap.String("user", "x\" from=y\n"), logging.MarkClients)
 	log.Warn("url", zap.Error(errors.New(`Get "https://ann:p@ss@host/a?value=secret": EOF`)))
-	log.Warn(logmark.SplitAdvice("no quorum. If they are gone, start one with --force-new-cluster"))
-	log.Warn(logmark.SplitAdvice("10.0.0.7 is silent"))
+	log.Warn(logging.SplitAdvice("no quorum. If they are gone, start one with --force-new-cluster"))
+	log.Warn(logging.SplitAdvice("10.0.0.7 is silent"))
 	log.Warn("slow", zap.Duration("password", time.Second))
 	want(t, list, `1 a\x1b[2J\u202e user="x' from=y\n"`, `1 url error="Get 'https://host/a': EOF"`,
 		"1 no quorum", "1 10.0.0.7 is silent", "1 slow password=1s")
@@ -72,8 +72,8 @@ func TestRepeatsFormOneEntry(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute)
 		log.Warn("paused")
-		log.Info("expired", logmark.MarkKeep, logmark.MarkClients)
-		log.Info("expired", logmark.MarkKeep, logmark.MarkClients)
+		log.Info("expired", logging.MarkKeep, logging.MarkClients)
+		log.Info("expired", logging.MarkKeep, logging.MarkClients)
 		want(t, list, "3 paused for=38s", "1 paused", "1 expired", "1 expired")
 	})
 }
@@ -83,10 +83,10 @@ func TestBounds(t *testing.T) {
 	long := strings.Repeat("é", 600)
 	log.Error("crash"+long, zap.String("why", long))
 	for i := range 300 {
-		log.Warn("lasting", logmark.MarkClients)
-		log.Warn(fmt.Sprint(i), logmark.MarkClients)
+		log.Warn("lasting", logging.MarkClients)
+		log.Warn(fmt.Sprint(i), logging.MarkClients)
 	}
-	log.Warn("refused", zap.String("user", long), zap.String("from", "here"), logmark.MarkClients)
+	log.Warn("refused", zap.String("user", long), zap.String("from", "here"), logging.MarkClients)
 	all := list.Since(time.Time{})
 	if len(all) != 1+256 || all[0].Level != "error" || all[1].Count != 300 || !strings.HasSuffix(all[256].Details, "from=here") {
 		t.Fatalf("%d entries: %v ... %v", len(all), all[:2], all[len(all)-1])

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/network/ability"
 )
 
@@ -73,5 +73,5 @@ func (s *Source) ConnState(c net.Conn, state http.ConnState) {
 	}
 	address := c.RemoteAddr().String()
 	host, _, _ := net.SplitHostPort(address) // "" for all that have none
-	s.logFailure("a connection to the "+s.o.Port+" port was refused: the TLS handshake failed", host, address, err, logmark.MarkClients)
+	s.logFailure("a connection to the "+s.o.Port+" port was refused: the TLS handshake failed", host, address, err, logging.MarkClients)
 }

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/network/envproxy"
 )
 
@@ -75,7 +75,7 @@ type Source struct {
 
 	// serving caches what was made from the latest pair and pool. Anyone may replace it.
 	serving atomic.Pointer[serving]
-	failed  seldom.Limiter
+	failed  logging.Limiter
 	proxied envproxy.Warner
 
 	connections connections

@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/store"
 )
 
@@ -73,9 +73,9 @@ func (s *Service) WarnOfGuest() {
 	kv := guest.Permissions.KV
 	if slices.Contains(kv.Write, "/*") || slices.Contains(kv.Write, "*") {
 		s.log.Warn("authentication is enabled, but clients without credentials may still read and write: "+
-			"the role guest allows it. Take its permissions away, or delete it", logmark.MarkOmit)
+			"the role guest allows it. Take its permissions away, or delete it", logging.MarkOmit)
 		return
 	}
 	s.log.Warn("authentication is enabled, and the role guest grants access to clients without credentials",
-		zap.Strings("read", kv.Read), zap.Strings("write", kv.Write), logmark.MarkOmit)
+		zap.Strings("read", kv.Read), zap.Strings("write", kv.Write), logging.MarkOmit)
 }

@@ -9,8 +9,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/crypto/bcrypt"
 
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/store"
 )
 
@@ -36,7 +35,7 @@ type Service struct {
 	users    parsedFiles[account]
 	roles    parsedFiles[entry]
 	// wrong keeps a flood of wrong passwords from flooding the log.
-	wrong seldom.Limiter
+	wrong logging.Limiter
 }
 
 // NewService returns the service of a member. Nothing has to be closed.
@@ -139,7 +138,7 @@ func (s *Service) reportWrong(c Credentials) {
 	if note, ok := s.wrong.AllowClient("", c.User, c.From); ok {
 		name := c.User[:min(len(c.User), 64)]
 		s.log.Warn("wrong user name or password (not every attempt is logged)", zap.String("user", name), zap.String("from", c.From),
-			note, logmark.MarkClients)
+			note, logging.MarkClients)
 	}
 }
 

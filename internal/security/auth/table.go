@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/store"
 	"pando/tree"
 )
@@ -77,7 +77,7 @@ func (t table) storedRole(name string) *entry {
 // unreadable: a record that cannot be read gives nobody anything. It can be deleted.
 func (s *Service) unreadable(kind, name string, err error) {
 	s.log.Warn("an authentication record cannot be read and is ignored", zap.String("kind", kind), zap.String("name", name), zap.Error(err),
-		logmark.MarkClients)
+		logging.MarkClients)
 }
 
 // children yields the nodes in a directory below /2. records may be nil.

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/wait"
 )
 
@@ -112,7 +112,7 @@ func (b *Budget) noteCut(why, remote string) {
 	b.cut.Add(1)
 	b.cutWarning.Do(func() {
 		b.options.Logger.Warn("disconnected a client: "+why, zap.String("remote", remote),
-			logmark.MarkClients)
+			logging.MarkClients)
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 )
 
 // Refusal says which limit is reached.
@@ -116,7 +116,7 @@ func common(limit int64) int64 { return limit - limit/4 }
 
 func (b *Budget) refuse(r *Refusal) error {
 	b.refused.Add(1)
-	b.warnings[r].Do(func() { b.options.Logger.Warn("clients are refused", zap.Error(r), logmark.MarkClients) })
+	b.warnings[r].Do(func() { b.options.Logger.Warn("clients are refused", zap.Error(r), logging.MarkClients) })
 	return r
 }
 

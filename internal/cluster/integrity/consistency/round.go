@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/member/verdict"
 	"pando/internal/v3db"
 	"pando/internal/wait"
@@ -215,7 +215,7 @@ func (c *Checker) logChanges(before, now *verdict.Verdict) {
 	}
 	for id := range before.Findings {
 		if _, still := now.Findings[id]; !still {
-			c.options.Logger.Info("the alarm CORRUPT has ended for "+name(id), logmark.MarkKeep)
+			c.options.Logger.Info("the alarm CORRUPT has ended for "+name(id), logging.MarkKeep)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 	"pando/config"
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/member/address"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
@@ -135,7 +135,7 @@ func blanksOf(answers []rules.Status) (blanks []string) {
 func (a *Applicant) report(text string) {
 	if since := time.Since(a.saidAt); since >= time.Minute || text != a.said && since >= time.Second {
 		a.said, a.saidAt = text, time.Now()
-		finding, advice := logmark.SplitAdvice(text + " (docs/reference/troubleshooting.md)")
+		finding, advice := logging.SplitAdvice(text + " (docs/reference/troubleshooting.md)")
 		a.log.Warn(finding, zap.String("cause", string(a.Cause)), advice)
 	}
 }

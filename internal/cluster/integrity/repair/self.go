@@ -10,7 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"pando/internal/cluster/integrity/repair/rules"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/monitoring/audit"
 	"pando/internal/wait"
 	"pando/raft"
@@ -92,7 +92,7 @@ func (s SelfRepair) ReportStalemate(ctx context.Context, interval time.Duration)
 			found = rules.Stalemate(own, survey(ctx, s.Client, urlsOf(own.Members)))
 		}
 		if found != "" && found == last {
-			seldom.Do(func() { s.Log.Error(logmark.SplitAdvice(found + " (docs/reference/troubleshooting.md)")) })
+			seldom.Do(func() { s.Log.Error(logging.SplitAdvice(found + " (docs/reference/troubleshooting.md)")) })
 		}
 		last = found
 	}

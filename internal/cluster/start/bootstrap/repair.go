@@ -10,7 +10,7 @@ import (
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/host/datadir"
 	"pando/internal/host/fsys"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/member/verdict"
 	"pando/raft"
 )
@@ -67,7 +67,7 @@ func (s *Start) giveWay(ended *repair.Refounded) (*repair.Applicant, error) {
 	dir := s.Config.DataDir
 	if s.Config.Repair && s.noRepair == "" {
 		s.log.Warn(ended.Error()+". It asks that cluster for a repair, which keeps the writes that it has "+
-			"accepted meanwhile in "+filepath.Join(dir, datadir.SetAside), logmark.Advice(abandon))
+			"accepted meanwhile in "+filepath.Join(dir, datadir.SetAside), logging.Advice(abandon))
 		return s.applicant(repair.Empty), nil
 	}
 	return nil, fmt.Errorf("%w. %s has only the writes that it has accepted meanwhile. If its disk is not "+

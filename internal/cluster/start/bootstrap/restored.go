@@ -12,7 +12,7 @@ import (
 	"pando/config"
 	"pando/internal/backup"
 	"pando/internal/host/datadir"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/raft"
 )
 
@@ -41,7 +41,7 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 			return errors.Join(raft.ErrDataDir, err)
 		}
 		s.owner = datadir.MemberData
-		s.log.Info("restored from a backup", zap.String("file", file), logmark.MarkKeep)
+		s.log.Info("restored from a backup", zap.String("file", file), logging.MarkKeep)
 	}
 	_ = os.RemoveAll(filepath.Join(cfg.DataDir, datadir.Restoring)) // a crash may have left it
 	return os.Remove(file)

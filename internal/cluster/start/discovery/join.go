@@ -16,7 +16,7 @@ import (
 	v2 "pando/client"
 	"pando/config"
 	"pando/internal/host"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/wait"
 )
 
@@ -111,7 +111,7 @@ func (s Service) find(ctx context.Context, self *member) ([]config.Member, error
 			pause = firstWait
 		}
 		s.Logger.Error("discovery: error connecting to "+c.token.Redacted()+", retrying in "+pause.String(), zap.Error(err),
-			logmark.MarkOmit)
+			logging.MarkOmit)
 		if !wait.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/monitoring/audit"
 	"pando/internal/network/peer"
 	"pando/internal/security/access"
@@ -78,7 +78,7 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request, certified bool
 	if refusesToken(err) {
 		if note, ok := s.wrongTokens.AllowClient("", "", from); ok {
 			s.log.Warn("refused a machine that wants to join (not every attempt is logged)", zap.String("from", from), zap.Error(err),
-				note, logmark.MarkClients)
+				note, logging.MarkClients)
 		}
 	}
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/logging/seldom"
+	"pando/internal/logging"
 	"pando/internal/member/changes"
 	"pando/internal/monitoring/audit"
 	"pando/internal/network/peer"
@@ -64,7 +64,7 @@ type Service struct {
 	// changing is held while the users and roles of a holder change, which takes several entries.
 	changing sync.Mutex
 	// wrongTokens keeps guesses from flooding the log.
-	wrongTokens seldom.Limiter
+	wrongTokens logging.Limiter
 }
 
 // NewService returns the Service of a member.

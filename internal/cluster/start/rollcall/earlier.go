@@ -14,7 +14,7 @@ import (
 
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/bootstrap"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/network/netaddr"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
@@ -173,7 +173,7 @@ func (e *EarlierClusterWatch) report(c claim) {
 	e.seldom.Do(func() {
 		e.log.Warn("a member of an earlier cluster at "+e.EarlierCluster()+" takes this server for its peer. "+
 			"This server keeps serving its own keys (docs/reference/troubleshooting.md#two-clusters)",
-			logmark.Advice("If that cluster was abandoned, stop its members. To rejoin it instead, stop this server. Then "+
+			logging.Advice("If that cluster was abandoned, stop its members. To rejoin it instead, stop this server. Then "+
 				e.start.RejoinAdvice()))
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"pando/config"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/member/address"
 	"pando/internal/member/founding"
 	"pando/internal/network/admission"
@@ -258,7 +258,7 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a answers) error {
 	if c.leaderless && lostData {
 		m.report.warn("this member has run before, and its data is gone: it does not vote, because "+
 			"that could lose acknowledged writes",
-			logmark.Advice("If its disk is not mounted, mount it. Otherwise start the other members: this member "+
+			logging.Advice("If its disk is not mounted, mount it. Otherwise start the other members: this member "+
 				"votes again when it has caught up with their leader. Only if too few members have data, "+
 				"start the newest with --force-new-cluster"))
 	}

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/logging/logmark"
+	"pando/internal/logging"
 	"pando/internal/network/peer"
 	"pando/raft"
 	"pando/store"
@@ -82,7 +82,7 @@ func (r *report) otherCluster(other peer.Reply, self peer.Identity, cfg *config.
 	advice := zap.Skip()
 	if self.Blank && hasRunIn(other, cfg.Name, cfg.AdvertisePeer) { // the flags do not give the IDs of a restored or grown cluster
 		text += ". This member has run in that cluster"
-		advice = logmark.Advice("To rejoin it, stop this member, move its directory aside, and start it with --repair")
+		advice = logging.Advice("To rejoin it, stop this member, move its directory aside, and start it with --repair")
 	} else if other.Cluster != self.Cluster && !cfg.SelfManaged() {
 		text += ". New or restored members all need the same --initial-cluster and --initial-cluster-token"
 	}
@@ -123,7 +123,7 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a answers,
 	advice += " (docs/clustering.md)"
 	text := finding + ". " + advice
 	if text != r.noQuorum {
-		r.log.Log(level, "no quorum: "+finding, logmark.Advice(advice))
+		r.log.Log(level, "no quorum: "+finding, logging.Advice(advice))
 	}
 	r.setNoQuorum(text)
 }

@@ -1,11 +1,4 @@
-// Package spool keeps a blocked output of the log, such as a pipe that nobody reads, from blocking
-// the code that logs.
-//
-// While the output keeps up, a line is written before Write returns, and no line is dropped. An
-// output that has not taken its lines within a tenth of a second is behind. Write then only queues
-// its line, until the output has emptied the queue. A full queue drops its oldest lines, so that the
-// reason for an exit is kept.
-package spool
+package logging
 
 import (
 	"bytes"
@@ -16,6 +9,14 @@ import (
 
 	"pando/internal/wait"
 )
+
+// This file keeps a blocked output of the log, such as a pipe that nobody reads, from blocking
+// the code that logs.
+//
+// While the output keeps up, a line is written before Write returns, and no line is dropped. An
+// output that has not taken its lines within a tenth of a second is behind. Write then only queues
+// its line, until the output has emptied the queue. A full queue drops its oldest lines, so that the
+// reason for an exit is kept.
 
 const (
 	// patience is how long an output may take for a batch of lines before it is behind.

@@ -1,9 +1,4 @@
-// Package seldom limits the log lines that clients, strangers or retries can cause at any rate.
-//
-// Frequent lines never displace rare ones. The lines of a topic form groups, by their user or by
-// their key's top directory, and the largest group is the first to run out of room. Package warnings
-// applies the same rule to the lines that have been logged.
-package seldom
+package logging
 
 import (
 	"maps"
@@ -13,9 +8,13 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"pando/internal/logging/logmark"
 )
+
+// This file limits the log lines that clients, strangers or retries can cause at any rate.
+//
+// Frequent lines never displace rare ones. The lines of a topic form groups, by their user or by
+// their key's top directory, and the largest group is the first to run out of room. Package warnings
+// applies the same rule to the lines that have been logged.
 
 // MaxText is how many bytes of a client's text are logged. A key may have a megabyte.
 const MaxText = 512
@@ -110,7 +109,7 @@ func (l *Limiter) allow(topic, name, address string, room int) (note zap.Field, 
 	g.full = len(g.addresses)*shares >= leftByOthers
 	switch before := m.previous[name]; {
 	case g.full && room > shares: // with one line a minute, every line would say so
-		return logmark.LimitReached, true
+		return LimitReached, true
 	case len(g.addresses) == 1 && before != nil && before.dropped > 0:
 		return zap.Int("others not logged", before.dropped), true
 	}

@@ -1,4 +1,4 @@
-package seldom
+package logging
 
 import (
 	"slices"
@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"pando/internal/logging/logmark"
 )
 
 // allowed tries 1,000 lines about so many topics.
@@ -64,7 +62,7 @@ func TestTheLargestGroupRunsOutOfRoomFirst(t *testing.T) {
 					notes = append(notes, note)
 				}
 			}
-			if n := len(notes); n < 9 || n > 10 || slices.Index(notes, logmark.LimitReached) != n-1 {
+			if n := len(notes); n < 9 || n > 10 || slices.Index(notes, LimitReached) != n-1 {
 				t.Errorf("the lines about %s have the notes %v", dir, notes)
 			}
 		}
@@ -84,7 +82,7 @@ func TestClientsAreBounded(t *testing.T) {
 				last, lines = note, lines+1
 			}
 		}
-		if groups := len(l.topics["denied"].groups); lines != 100 || groups != 100 || last != logmark.LimitReached {
+		if groups := len(l.topics["denied"].groups); lines != 100 || groups != 100 || last != LimitReached {
 			t.Errorf("%d lines, %d groups, and the last note is %v", lines, groups, last)
 		}
 	})

@@ -1,15 +1,13 @@
-// Package slowlog writes a line about each request that took too long. It promises that an overloaded server is not slower for
-// telling of it: at most 30 lines a minute are written, and the next one says how many were left out.
-package slowlog
+package logging
 
 import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"pando/internal/logging/logmark"
-	"pando/internal/logging/seldom"
 )
+
+// This file writes a line about each request that took too long. It promises that an overloaded server is not slower for
+// telling of it: at most 30 lines a minute are written, and the next one says how many were left out.
 
 const slowLinesPerMinute = 30
 
@@ -17,12 +15,12 @@ const slowLinesPerMinute = 30
 type SlowLog struct {
 	after time.Duration
 	log   *zap.Logger
-	lines seldom.Limiter
+	lines Limiter
 }
 
 // NewSlowLog returns a Log for requests that take that long, 0 for none.
 func NewSlowLog(after time.Duration, log *zap.Logger) *SlowLog {
-	return &SlowLog{after: after, log: log, lines: seldom.Limiter{PerMinute: slowLinesPerMinute}}
+	return &SlowLog{after: after, log: log, lines: Limiter{PerMinute: slowLinesPerMinute}}
 }
 
 // Is reports whether a request that took so long is slow.
@@ -31,7 +29,7 @@ func (l *SlowLog) Is(took time.Duration) bool { return l.after > 0 && took >= l.
 // Write writes a line about a slow request. fields is not called if the line is left out.
 func (l *SlowLog) Write(fields func() []zap.Field) {
 	if dropped, ok := l.lines.Allow(""); ok {
-		l.log.Warn("slow request", append(fields(), dropped, logmark.MarkClients)...)
+		l.log.Warn("slow request", append(fields(), dropped, MarkClients)...)
 	}
 }
 

@@ -1,4 +1,13 @@
-// Package logmark has the log fields that say how a line appears among the recent warnings of
+package logging
+
+import (
+	"strings"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+)
+
+// This file has the log fields that say how a line appears among the recent warnings of
 // `pando status`. The log itself prints none of the marks.
 //
 // A warning or an error needs no mark to appear there, with its fields. So no such line may have a
@@ -8,14 +17,6 @@
 // Lines with the mark Clients are also told apart by their client. They name it in the fields user
 // or certificate, and from, remote or address. An INFO line with Keep and Clients is an expiry,
 // which has the field key or keys.
-package logmark
-
-import (
-	"strings"
-
-	"go.uber.org/zap"
-	"go.uber.org/zap/zapcore"
-)
 
 // The marks can be combined, and can be given to Logger.With.
 var (
