@@ -16,9 +16,7 @@ import (
 	"time"
 
 	"pando/internal/network/endpoint"
-	"pando/internal/network/endpoint/doubt"
 	"pando/internal/network/endpoint/identity"
-	"pando/internal/network/endpoint/verdict"
 	"pando/internal/network/urls"
 )
 
@@ -220,7 +218,7 @@ type reply struct {
 	login    *url.Userinfo
 	cancel   context.CancelCauseFunc
 	wrote    bool // the request was a write
-	verdict  verdict.Verdict
+	verdict  endpoint.Verdict
 }
 
 func (r *reply) Read(p []byte) (int, error) { return r.Body.Read(p) }
@@ -243,7 +241,7 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 		}
 		resp, sent, err := c.try(ctx, next, r)
 		if err == nil && !r.goesElsewhere(resp, i == len(endpoints)-1) {
-			if resp.verdict == verdict.Unknown {
+			if resp.verdict == endpoint.Unknown {
 				c.failed(next.url)
 			} else {
 				c.answered(next.url)
@@ -257,7 +255,7 @@ func (c *Client) do(ctx context.Context, r request) (*reply, error) {
 		if sent && !r.safe() {
 			c.failed(next.url)
 			err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err) // which names the endpoint
-			return nil, doubt.MarkInDoubtIfTracked(ctx, cmp.Or(context.Cause(ctx), err))
+			return nil, endpoint.MarkInDoubtIfTracked(ctx, cmp.Or(context.Cause(ctx), err))
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -276,21 +274,21 @@ func (r *request) goesElsewhere(resp *reply, last bool) bool {
 	if r.safe() && resp.isWebPage() {
 		return true
 	}
-	lacksRoute := resp.verdict == verdict.Refused && resp.StatusCode == http.StatusNotFound &&
+	lacksRoute := resp.verdict == endpoint.Refused && resp.StatusCode == http.StatusNotFound &&
 		resp.Header.Get("X-Etcd-Index") == ""
 	return resp.verdict.Repeatable(r.safe()) || (r.recent && lacksRoute)
 }
 
 // judge says what a response proves, and remembers the routes that members serve.
-func (c *Client) judge(r request, resp *http.Response) verdict.Verdict {
+func (c *Client) judge(r request, resp *http.Response) endpoint.Verdict {
 	route, _, _ := strings.Cut(strings.TrimPrefix(r.path, "/v2/"), "/")
-	seen := verdict.PeekResponse(resp)
+	seen := endpoint.PeekResponse(resp)
 	seen.Read = r.safe()
 	_, seen.Served = c.served.Load(route)
 	if !seen.Served && !r.recent && seen.FromMember() {
 		c.served.Store(route, true)
 	}
-	return verdict.VerdictOf(seen)
+	return endpoint.VerdictOf(seen)
 }
 
 // errNoAnswer is why an attempt is given up that takes longer than Config.Timeout.

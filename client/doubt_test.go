@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/network/endpoint/doubt"
+	"pando/internal/network/endpoint"
 )
 
 func TestUnknownOutcomes(t *testing.T) {
-	ctx := doubt.TrackDoubt(t.Context(), new(atomic.Bool))
+	ctx := endpoint.TrackDoubt(t.Context(), new(atomic.Bool))
 	for name, row := range map[string]struct {
 		answer  behaviour
 		unknown bool
@@ -43,7 +43,7 @@ func TestUnknownOutcomes(t *testing.T) {
 }
 
 func TestACanceledWriteHasAnUnknownOutcome(t *testing.T) {
-	ctx, cancel := context.WithCancel(doubt.TrackDoubt(t.Context(), new(atomic.Bool)))
+	ctx, cancel := context.WithCancel(endpoint.TrackDoubt(t.Context(), new(atomic.Bool)))
 	defer cancel()
 	url, _ := fakeEndpoint(t, func(http.ResponseWriter) {
 		cancel()

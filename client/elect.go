@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // Elect waits until the key does not exist, and creates it with the value, as `pando elect` does.
@@ -14,7 +14,7 @@ import (
 // If the response to the creation is lost, nobody leads until the key expires. The caller cannot adopt
 // the key, because a rival may have created it with the same value.
 func (c *Client) Elect(ctx context.Context, key, value string, ttl time.Duration) (*Lock, error) {
-	key = v2key.KeyName(key)
+	key = endpoint.KeyName(key)
 	k := lockKey{name: key, value: value, ttl: lockTTL(ttl)}
 	for {
 		l, err := c.lead(ctx, k)

@@ -8,8 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"pando/internal/network/endpoint/doubt"
-	"pando/internal/network/endpoint/verdict"
+	"pando/internal/network/endpoint"
 )
 
 // The codes of the errors that programs react to.
@@ -27,7 +26,7 @@ const (
 // ErrUnknownOutcome is part of the error of a write that was sent and not answered: it may have been
 // carried out, or may still be. An *Error matches it too, unless the response proves that nothing was
 // written. The outcome is also unknown after an error of the write's context.
-var ErrUnknownOutcome = doubt.ErrInDoubt
+var ErrUnknownOutcome = endpoint.ErrInDoubt
 
 // Error is a response other than success, from a member or from a gateway in front of the member.
 // A key or a name that the client refuses to send gives an Error with the status 400.
@@ -57,7 +56,7 @@ func IsRefusal(err error) bool {
 	if !ok || e.unproven || errors.As(err, new(*UnavailableError)) {
 		return false
 	}
-	return verdict.VerdictOf(verdict.Response{Status: e.Status, Read: true}) == verdict.Refused
+	return endpoint.VerdictOf(endpoint.Response{Status: e.Status, Read: true}) == endpoint.Refused
 }
 
 // Error has the form that etcd's own client gives it.
@@ -96,7 +95,7 @@ func (e *UnavailableError) Unwrap() []error { return e.Failures }
 // readError makes an error of an answer that refuses, and closes it.
 func readError(r *reply) error {
 	err := readRefusal(r)
-	if r.verdict == verdict.Unknown {
+	if r.verdict == endpoint.Unknown {
 		return r.inDoubt(err)
 	}
 	return err
@@ -107,7 +106,7 @@ func (r *reply) inDoubt(err error) error {
 	if err == nil || !r.wrote {
 		return err
 	}
-	return doubt.MarkInDoubtIfTracked(r.Request.Context(), err)
+	return endpoint.MarkInDoubtIfTracked(r.Request.Context(), err)
 }
 
 func readRefusal(r *reply) error {
@@ -129,7 +128,7 @@ func readRefusal(r *reply) error {
 	if e.Message == "" {
 		e.Message = fmt.Sprintf("unexpected status code %d", r.StatusCode)
 	}
-	e.Status, e.unproven = r.StatusCode, r.verdict == verdict.Unknown
+	e.Status, e.unproven = r.StatusCode, r.verdict == endpoint.Unknown
 	e.inDoubt = e.unproven && r.wrote
 	if e.Code == CodeUnauthorized {
 		e.Key = keyInPath(r.Request.URL.Path)

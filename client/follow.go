@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"pando/internal/network/endpoint"
 	"pando/internal/network/endpoint/identity"
-	"pando/internal/network/endpoint/v2key"
 	"pando/internal/wait"
 )
 
@@ -253,7 +253,7 @@ func (f *follower) catchUp(ctx context.Context, why string) error {
 	if f.o.Skipped != nil {
 		f.o.Skipped(fmt.Sprintf("events after index %d were skipped: %s", f.watcher.next-1, why))
 	}
-	before, key := f.known, v2key.KeyName(f.key)
+	before, key := f.known, endpoint.KeyName(f.key)
 	f.known, f.cluster, f.index, f.watcher.next = knownOf(now.nodes), now.cluster, 0, now.index+1
 	gone := before.find(key).appendGone(nil, key, f.known.find(key))
 	slices.SortFunc(gone, func(a, b *Node) int { return strings.Compare(b.Key, a.Key) }) // contents go first

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 	"pando/internal/wait"
 )
 
@@ -113,7 +113,7 @@ func (p *prober) staysQuiet(ctx context.Context, w *Watcher) bool {
 // ignores reports whether a waiting poll ignores the events of a key, although a search of etcd's
 // history finds them. That search finds hidden keys, and takes /web1 for a directory above /web10.
 func (w *Watcher) ignores(key string) bool {
-	watched, changed := v2key.CleanKey(w.key+"/"), v2key.CleanKey(key+"/")
+	watched, changed := endpoint.CleanKey(w.key+"/"), endpoint.CleanKey(key+"/")
 	if below, ok := strings.CutPrefix(changed, watched); ok {
 		return strings.Contains("/"+below, "/_")
 	}

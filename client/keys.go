@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 	"pando/internal/network/urls"
 )
 
@@ -236,7 +236,7 @@ func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (*Resp
 		query.Set("dir", "true")
 	}
 	if o.Recursive {
-		if err := v2key.CheckRecursiveDelete(key); err != nil {
+		if err := endpoint.CheckRecursiveDelete(key); err != nil {
 			return nil, refuse(err.Error())
 		}
 		query.Set("recursive", "true")
@@ -297,7 +297,7 @@ func keyInPath(path string) string {
 
 // pathBelow is the escaped path of a key below a route. No key leads out of the route.
 func pathBelow(route, key string) string {
-	elements := strings.Split(v2key.CleanKey(key), "/")
+	elements := strings.Split(endpoint.CleanKey(key), "/")
 	for i, e := range elements {
 		elements[i] = url.PathEscape(e)
 	}

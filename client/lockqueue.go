@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // locksDir is also where python-etcd has its locks.
@@ -34,7 +34,7 @@ type LockOptions struct {
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
 	host, _ := os.Hostname() // only for people who look at the queue
 	w := &waiter{
-		client: c, dir: v2key.KeyName(locksDir + "/" + name), ttl: lockTTL(o.TTL), holders: max(o.Holders, 1),
+		client: c, dir: endpoint.KeyName(locksDir + "/" + name), ttl: lockTTL(o.TTL), holders: max(o.Holders, 1),
 		value: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()),
 	}
 	l, err := w.take(ctx)

@@ -11,9 +11,6 @@ import (
 
 	"pando/internal/network/endpoint"
 	"pando/internal/network/endpoint/identity"
-
-	"pando/internal/network/endpoint/decoding"
-	"pando/internal/network/endpoint/v2key"
 )
 
 const membersPath = "/v2/members"
@@ -128,7 +125,7 @@ func (c *Client) document(ctx context.Context, method, path string, send, receiv
 	// resolves dots and slashes, so removing the user "../enable" would turn authentication off.
 	escaped, _, _ := strings.Cut(path, "?")
 	decoded, _ := url.PathUnescape(escaped) // the caller has escaped it
-	if decoded != v2key.CleanKey(decoded) {
+	if decoded != endpoint.CleanKey(decoded) {
 		return refuse(fmt.Sprintf(`the name in %q has an empty, "." or ".." element`, decoded))
 	}
 	r := request{method: method, path: path}
@@ -160,5 +157,5 @@ func (r *reply) decode(receive any) error {
 	if receive == nil {
 		return nil
 	}
-	return r.inDoubt(decoding.DecodeJSON(r.Request.Context(), r.Body, receive))
+	return r.inDoubt(endpoint.DecodeJSON(r.Request.Context(), r.Body, receive))
 }

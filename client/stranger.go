@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"pando/internal/network/endpoint/verdict"
+	"pando/internal/network/endpoint"
 	"pando/internal/network/urls"
 )
 
@@ -25,7 +25,7 @@ func (r *request) checkSender(resp *reply) error {
 	if r.getsNoDocument(resp) {
 		return nil
 	}
-	head := verdict.StartOfBody(resp.Response)
+	head := endpoint.StartOfBody(resp.Response)
 	if ownField.MatchString(head) {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (r *request) getsNoDocument(resp *reply) bool {
 	return r.watch && r.query.Has("wait") && resp.ContentLength < 0
 }
 
-func (r *reply) fromMember() bool { return verdict.Response{Header: r.Header}.FromMember() }
+func (r *reply) fromMember() bool { return endpoint.Response{Header: r.Header}.FromMember() }
 
 // isWebPage reports whether a response is HTML from another server than a member.
 func (r *reply) isWebPage() bool {

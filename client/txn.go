@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 const txnPath = "/v2/txn"
@@ -68,7 +68,7 @@ func (c *Client) Txn(ctx context.Context, ops ...Op) ([]OpResult, error) {
 			return nil, fmt.Errorf("client: operation %d: PrevValue is not UTF-8; use PrevIndex", i)
 		}
 		if op.Recursive && strings.EqualFold(op.Method, http.MethodDelete) {
-			if err := v2key.CheckRecursiveDelete(op.Key); err != nil {
+			if err := endpoint.CheckRecursiveDelete(op.Key); err != nil {
 				return nil, refuse(err.Error())
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 const rawPath = "/v2/raw"
@@ -33,7 +33,7 @@ type WaitOptions struct {
 // If a member stops, hangs or is cut off, Wait continues at the next endpoint. After an
 // *UnavailableError the caller can repeat the call with the same options.
 func (c *Client) Wait(ctx context.Context, key string, o WaitOptions) (*Response, error) {
-	key = v2key.KeyName(key)
+	key = endpoint.KeyName(key)
 	r := request{
 		method: http.MethodGet, path: pathBelow(rawPath, key), recent: true,
 		query: url.Values{

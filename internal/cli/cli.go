@@ -19,7 +19,7 @@ import (
 	"pando/internal/cli/clientcmd"
 	"pando/internal/cli/etcdctl3"
 	"pando/internal/cli/output"
-	"pando/internal/network/endpoint/doubt"
+	"pando/internal/network/endpoint"
 )
 
 // program is what a sub-command may use of the process.
@@ -149,7 +149,7 @@ func (p *program) calledEtcd() bool { return strings.HasPrefix(filepath.Base(p.n
 
 // fail prints why a command has failed, and returns the exit code.
 func (p *program) fail(command string, code int, err error) int {
-	failed := output.Failure{Error: config.Redacted(err.Error()), UnknownOutcome: errors.Is(err, doubt.ErrInDoubt)}
+	failed := output.Failure{Error: config.Redacted(err.Error()), UnknownOutcome: errors.Is(err, endpoint.ErrInDoubt)}
 	if code == badFlag {
 		failed.Advice = []string{"See 'pando " + command + " --help'."}
 	}

@@ -21,7 +21,7 @@ import (
 	"pando/internal/cli/localmember"
 	"pando/internal/cli/output"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/network/endpoint/doubt"
+	"pando/internal/network/endpoint"
 	"pando/internal/network/peer"
 	"pando/internal/security/ca"
 )
@@ -122,7 +122,7 @@ func change[T any](send func(context.Context) (T, error)) (T, error) {
 	answer, err := send(ctx)
 	refusal, answered := errors.AsType[*peer.Refusal](err)
 	if err != nil && sent.Load() && (!answered || refusal.Status >= http.StatusInternalServerError) {
-		err = doubt.MarkInDoubt(ctx, err)
+		err = endpoint.MarkInDoubt(ctx, err)
 	}
 	return answer, err
 }

@@ -19,8 +19,8 @@ var mayImport = map[string][]string{
 	"eventhistory": {},
 	"store":        {"eventhistory", "store/jsonstring", "tree", "ttl"},
 	"client": {
-		"internal/network/endpoint", "internal/network/endpoint/doubt", "internal/network/endpoint/identity", "internal/network/endpoint/verdict",
-		"internal/network/endpoint/decoding", "internal/network/endpoint/v2key", "internal/wait", "internal/network/urls",
+		"internal/network/endpoint", "internal/network/endpoint", "internal/network/endpoint/identity", "internal/network/endpoint",
+		"internal/network/endpoint", "internal/network/endpoint", "internal/wait", "internal/network/urls",
 	},
 }
 

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"pando/internal/logging"
-	"pando/internal/network/endpoint/verdict"
+	"pando/internal/network/endpoint"
 )
 
 // attempt is a request's turn at one member.
@@ -116,20 +116,20 @@ func namesAilment(message string) bool {
 func isRefusal(r *http.Request, resp *http.Response) bool {
 	unavailableV2 := resp.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(r.URL.Path, "/v2/")
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
-	return unavailableV2 && verdict.VerdictOf(verdict.PeekResponse(resp)).Repeatable(read)
+	return unavailableV2 && endpoint.VerdictOf(endpoint.PeekResponse(resp)).Repeatable(read)
 }
 
 // showsAilment reports whether later requests should go to another member.
 func showsAilment(r *http.Request, resp *http.Response) bool {
 	if strings.HasPrefix(r.URL.Path, "/v2/") {
-		seen := verdict.PeekResponse(resp)
+		seen := endpoint.PeekResponse(resp)
 		seen.Served = strings.HasPrefix(r.URL.Path, "/v2/keys/") // every member has this route
-		return verdict.VerdictOf(seen).Repeatable(true)
+		return endpoint.VerdictOf(seen).Repeatable(true)
 	}
 	if resp.StatusCode == http.StatusInternalServerError && !isLockInJSON(r) { // a lock reports mistakes with 500
 		return true
 	}
-	return namesAilment(verdict.PeekResponse(resp).Body)
+	return namesAilment(endpoint.PeekResponse(resp).Body)
 }
 
 // keepBody reads a small body of the v2 API into memory, so that the request can be sent again after

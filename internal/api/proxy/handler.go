@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"pando/httpapi/framing"
-	"pando/internal/network/endpoint/v3path"
+	"pando/internal/network/endpoint"
 	"pando/internal/wait"
 )
 
@@ -93,7 +93,7 @@ func mayWait(r *http.Request) bool {
 
 // isLockInJSON reports whether a request is about a lock or an election.
 func isLockInJSON(r *http.Request) bool {
-	path := v3path.CanonicalV3Path(r.URL.Path)
+	path := endpoint.CanonicalV3Path(r.URL.Path)
 	return strings.HasPrefix(path, "/v3/lock/") || strings.HasPrefix(path, "/v3/election/")
 }
 
@@ -102,7 +102,7 @@ func isStream(r *http.Request) bool {
 	if r.Method == http.MethodGet {
 		return strings.Contains(r.URL.RawQuery, "stream=") || strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 	}
-	switch v3path.CanonicalV3Path(r.URL.Path) {
+	switch endpoint.CanonicalV3Path(r.URL.Path) {
 	case "/v3/watch", "/v3/lease/keepalive", "/v3/election/observe", "/v3/maintenance/snapshot":
 		return true
 	}
@@ -114,7 +114,7 @@ func isWebSocket(r *http.Request) bool {
 }
 
 func watchesInJSON(r *http.Request) bool {
-	return v3path.CanonicalV3Path(r.URL.Path) == "/v3/watch"
+	return endpoint.CanonicalV3Path(r.URL.Path) == "/v3/watch"
 }
 
 var errReadOnly = errors.New("proxy: this proxy is read-only")

@@ -24,7 +24,7 @@ import (
 
 	"pando/httpapi/framing"
 	"pando/internal/api/grpcserver"
-	"pando/internal/network/endpoint/v3path"
+	"pando/internal/network/endpoint"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
 )
@@ -37,7 +37,7 @@ func init() { grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io
 
 // InJSON reports whether a path belongs to the Gateway.
 func InJSON(path string) bool {
-	return strings.HasPrefix(v3path.CanonicalV3Path(path), v3path.V3Prefix)
+	return strings.HasPrefix(endpoint.CanonicalV3Path(path), endpoint.V3Prefix)
 }
 
 // streams are the paths of the calls with many answers. For those with many requests, too, the
@@ -93,7 +93,7 @@ func (s *Server) Gateway() http.Handler {
 
 // ServeHTTP implements http.Handler.
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	r.URL.Path = v3path.CanonicalV3Path(r.URL.Path)
+	r.URL.Path = endpoint.CanonicalV3Path(r.URL.Path)
 	dropZeroTimeout(r.Header)
 	if isWebSocket(r) {
 		g.serveWebSocket(w, r)

@@ -13,7 +13,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // accountAction carries a command out for one user or role.
@@ -211,7 +211,7 @@ func rightsOf(v3 bool, pattern string, read, write, both bool) (client.Grants, e
 	if pattern == "" {
 		return client.Grants{}, errors.New("No path specified; please use `-path`")
 	}
-	if clean := v2key.CleanKey(pattern); clean != pattern && !v3 {
+	if clean := endpoint.CleanKey(pattern); clean != pattern && !v3 {
 		return client.Grants{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
 	}
 	if !flags.ExactlyOne(read, write, both) {

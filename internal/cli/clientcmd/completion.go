@@ -19,7 +19,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/tasks"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // completions are what shells load. Each asks the program itself for the words that may come next.
@@ -194,7 +194,7 @@ const maxCompletions = 10_000
 // keysBelow lists the directory that a half-written key is in.
 func keysBelow(ctx context.Context, s *session.Session, begun string) (keys []string) {
 	typedDir := begun[:strings.LastIndex(begun, "/")+1]
-	dir := v2key.CleanKey(typedDir)
+	dir := endpoint.CleanKey(typedDir)
 	o := keyspace.ReadOptions{GetOptions: client.GetOptions{Sorted: true}, NoValues: true}
 	if s.V3 {
 		dir = cmp.Or(typedDir, keyspace.Root)

@@ -10,7 +10,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/output"
 	"pando/internal/cli/session"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // Elect becomes the leader and runs a program, or with --listen prints who leads.
@@ -30,7 +30,7 @@ func Elect(f *flags.Set) session.Action {
 			return unreachable(err)
 		}
 		if *listen {
-			return followLeader(ctx, s, c, v2key.KeyName(words[0]))
+			return followLeader(ctx, s, c, endpoint.KeyName(words[0]))
 		}
 		l, err := c.Elect(ctx, words[0], words[1], time.Duration(ttl))
 		if err != nil {

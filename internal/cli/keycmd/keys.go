@@ -18,7 +18,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // The limits of a value on standard input keep an endless input from using up the memory.
@@ -231,7 +231,7 @@ func Rm(f *flags.Set) session.Action {
 		case s.V3 && o.Recursive && (o.PrevValue != "" || o.PrevIndex != 0):
 			return exit.Usage("Error:  --with-value and --with-index are for one key, not for -r")
 		case !s.V3 && o.Recursive && len(words) > 0: // Delete will get the key without its dots
-			if err := v2key.CheckRecursiveDelete(words[0]); err != nil {
+			if err := endpoint.CheckRecursiveDelete(words[0]); err != nil {
 				return exit.Failed(err)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"pando/client"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // SharedExpiry says what a recursive Read, or AskOtherAPI, does about a shared key that expires through
@@ -149,7 +149,7 @@ func (v *V3) readV2TTLs(ctx context.Context, dir string) (*v2TTLs, error) {
 	if !strings.HasPrefix(dir, "/") {
 		return nil, nil
 	}
-	dir = v2key.CleanKey(dir)
+	dir = endpoint.CleanKey(dir)
 	now, err := shareState(ctx, v.v2, dir)
 	if err != nil && ctx.Err() == nil { // the port may speak gRPC alone
 		v.warn(unknownSharing(err))
@@ -212,14 +212,14 @@ func (t *v2TTLs) readAbove(ctx context.Context, key string, past *client.Past) e
 	if !past.ExpiresAbove {
 		return nil
 	}
-	return t.readOne(ctx, withSlash(path.Dir(v2key.KeyName(key))))
+	return t.readOne(ctx, withSlash(path.Dir(endpoint.KeyName(key))))
 }
 
 func (t *v2TTLs) readOne(ctx context.Context, key string) error {
 	o := client.GetOptions{Quorum: t.v2.At == client.At{}, NamesOnly: true}
 	r, past, err := t.v2.GetAt(ctx, key, t.v2.At, o)
 	if IsMissing(err) { // it has just gone, so its copy must not stay
-		t.ttls[v2key.KeyName(key)] = 1
+		t.ttls[endpoint.KeyName(key)] = 1
 		return nil
 	}
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/client"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 const (
@@ -33,7 +33,7 @@ func IsShared(ctx context.Context, space Space, dir string) (bool, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sharedPatience)
 	defer cancel()
-	now, err := shareState(ctx, c, v2key.CleanKey(dir))
+	now, err := shareState(ctx, c, endpoint.CleanKey(dir))
 	return now.Shared, err
 }
 

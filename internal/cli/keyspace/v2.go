@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pando/client"
-	"pando/internal/network/endpoint/decoding"
+	"pando/internal/network/endpoint"
 	"pando/internal/wait"
 )
 
@@ -57,7 +57,7 @@ func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 func (v *V2) list(ctx context.Context, dir string, o ReadOptions, withPast bool) (*Listing, *client.Past, error) {
 	answer := &spilledAnswer{past: withPast || v.At != client.At{}}
 	if o.Spill {
-		ctx = decoding.WithDecoder(ctx, answer.decode)
+		ctx = endpoint.WithDecoder(ctx, answer.decode)
 	}
 	var r *client.Response
 	var past *client.Past

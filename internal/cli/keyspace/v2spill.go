@@ -26,7 +26,7 @@ const maxDepth = 10_000
 
 var errNoListing = errors.New("the answer is no listing of keys")
 
-// decode implements decoding.Decoder. What is left of the answer has only the top node.
+// decode implements endpoint.Decoder. What is left of the answer has only the top node.
 func (a *spilledAnswer) decode(body io.Reader, into any) error {
 	a.tokens, a.below = json.NewDecoder(body), &spill.List{}
 	rest := map[string]any{}

@@ -13,7 +13,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // hintPatience is how long a command that is done waits for the other API.
@@ -168,7 +168,7 @@ func hasOwnV3Keys(ctx context.Context, cfg client.Config, dir string) (bool, err
 		if key == "" {
 			return false, err
 		}
-		if key == keyspace.Root || key != v2key.KeyName(key) { // v2 can have no such key
+		if key == keyspace.Root || key != endpoint.KeyName(key) { // v2 can have no such key
 			return true, nil
 		}
 		share := shareOf(ctx, c, key)
@@ -209,7 +209,7 @@ func (s *Session) hintAtV2(ctx context.Context, cfg client.Config, key string) {
 	r, err := c.Get(ctx, key, client.GetOptions{NamesOnly: true})
 	if err == nil && (!r.Node.Dir || len(r.Node.Nodes) > 0) {
 		fmt.Fprintf(s.Err, "note: the v2 API has keys at %s; this command works on them without --v3\n",
-			s.FormatKey(v2key.CleanKey(key)))
+			s.FormatKey(endpoint.CleanKey(key)))
 	}
 }
 

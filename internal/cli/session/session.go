@@ -12,7 +12,7 @@ import (
 
 	"pando/internal/cli/console"
 	"pando/internal/cli/undo"
-	"pando/internal/network/endpoint/doubt"
+	"pando/internal/network/endpoint"
 )
 
 // Action runs a command. It receives the arguments that are not flags.
@@ -48,7 +48,7 @@ func New(con *console.Console, stdin io.Reader) *Session {
 // limit by default. Nor has a command with --v3, which may read many pages.
 func (s *Session) Begin(ctx context.Context, command string, long bool) (context.Context, context.CancelFunc) {
 	s.command = command
-	ctx, cancel := context.WithCancelCause(doubt.TrackDoubt(ctx, &s.doubted))
+	ctx, cancel := context.WithCancelCause(endpoint.TrackDoubt(ctx, &s.doubted))
 	s.limit = timeLimit{ctx: ctx, end: time.Now().Add(s.totalTimeout)}
 	long = long || s.V3 || s.Given["at"] || s.Given["wait"]
 	if s.totalTimeout > 0 && (!long || s.Given["total-timeout"]) {

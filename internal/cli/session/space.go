@@ -12,7 +12,7 @@ import (
 	"pando/config"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/keyspace"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // Target is what a command is about. It decides what the other API is asked for a hint.
@@ -103,7 +103,7 @@ func (s *Session) KeyName(word string) string {
 	if s.V3 {
 		return word
 	}
-	return v2key.CleanKey(word)
+	return endpoint.CleanKey(word)
 }
 
 // CleanName is KeyName for commands that compare names. A v2 key loses its final slash.
@@ -111,7 +111,7 @@ func (s *Session) CleanName(word string) string {
 	if s.V3 {
 		return word
 	}
-	return v2key.KeyName(word)
+	return endpoint.KeyName(word)
 }
 
 // KeyArg returns the key that the first argument names.

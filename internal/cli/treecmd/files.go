@@ -16,7 +16,7 @@ import (
 	"pando/internal/cli/session"
 	"pando/internal/cli/spill"
 	"pando/internal/cli/v3file"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // withKeyFile calls do with the keys of a file, or of standard input if its name is "-". The file
@@ -156,7 +156,7 @@ func fitForV2(file *v3file.File) error {
 	nodes, err := keyspace.Collect(file.Nodes)
 	taken, dirs := map[string]bool{}, map[string]bool{}
 	for _, n := range nodes {
-		key := v2key.KeyName(n.Key)
+		key := endpoint.KeyName(n.Key)
 		if key != n.Key && key != "/"+n.Key || key == keyspace.Root || taken[key] || !utf8.ValidString(key) {
 			return fmt.Errorf("the v2 API cannot hold the key %s; use --v3", keyspace.Printable(n.Key))
 		}
@@ -171,7 +171,7 @@ func fitForV2(file *v3file.File) error {
 			return fmt.Errorf("the v2 API cannot hold %s both as a key and as a directory; use --v3", n.Key)
 		}
 	}
-	file.Dir, file.Nodes = v2key.KeyName(file.Dir), keyspace.Each(keyspace.Sort(nodes))
+	file.Dir, file.Nodes = endpoint.KeyName(file.Dir), keyspace.Each(keyspace.Sort(nodes))
 	return err
 }
 

@@ -15,7 +15,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3file"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // importFlags are those of `import`.
@@ -245,7 +245,7 @@ func namesIn(file *v3file.File, prune, v3 bool) (names, error) {
 // cover says which keys --prune may remove. A file of one's own says nothing about directories that it
 // does not name, and one without v2's hidden names nothing about locks and the like.
 func (n names) cover(space keyspace.Space, file *v3file.File, key string) bool {
-	isDir := key == file.Dir || (!space.Flat() && key == v2key.KeyName(file.Dir))
+	isDir := key == file.Dir || (!space.Flat() && key == endpoint.KeyName(file.Dir))
 	if isDir && !(space.Flat() && file.Whole) {
 		return false
 	}

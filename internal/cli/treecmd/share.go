@@ -16,7 +16,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
-	"pando/internal/network/endpoint/v2key"
+	"pando/internal/network/endpoint"
 )
 
 // Share begins, ends or lists the sharing of directories between the two APIs.
@@ -35,13 +35,13 @@ func Share(f *flags.Set) session.Action {
 		switch {
 		case len(words) == 0:
 		case *end && *keep != "":
-			err = c.EndShareKeeping(ctx, v2key.KeyName(words[0]), *keep)
+			err = c.EndShareKeeping(ctx, endpoint.KeyName(words[0]), *keep)
 		case *end:
-			err = c.EndShare(ctx, v2key.KeyName(words[0]))
+			err = c.EndShare(ctx, endpoint.KeyName(words[0]))
 		case *force:
-			err = c.Share(ctx, v2key.KeyName(words[0]), *keep)
+			err = c.Share(ctx, endpoint.KeyName(words[0]), *keep)
 		default:
-			err = shareCarefully(ctx, s, c, v2key.KeyName(words[0]), *keep)
+			err = shareCarefully(ctx, s, c, endpoint.KeyName(words[0]), *keep)
 		}
 		if err != nil {
 			return err

@@ -24,7 +24,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/client"
-	"pando/internal/network/endpoint/doubt"
+	"pando/internal/network/endpoint"
 	"pando/internal/network/endpoint/identity"
 	"pando/internal/wait"
 )
@@ -220,7 +220,7 @@ func (c *Conn) each(ctx context.Context, try func(*link) error) error {
 		if ok && failed.final {
 			e.spare.Failed()
 			err = fmt.Errorf("%w: %w", client.ErrUnknownOutcome, err)
-			return doubt.MarkInDoubt(ctx, cmp.Or(context.Cause(ctx), err))
+			return endpoint.MarkInDoubt(ctx, cmp.Or(context.Cause(ctx), err))
 		}
 		if err != nil && ctx.Err() != nil {
 			return context.Cause(ctx)

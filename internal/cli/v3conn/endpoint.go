@@ -28,7 +28,6 @@ import (
 	"pando/client"
 	"pando/internal/network/endpoint"
 	"pando/internal/network/endpoint/identity"
-	"pando/internal/network/endpoint/verdict"
 	"pando/internal/network/urls"
 )
 
@@ -219,7 +218,7 @@ func (e *link) send(ctx context.Context, c *call) error {
 		return &failure{url: e.url, cause: context.Cause(ctx), final: sent && !c.repeatable()}
 	}
 	r := fromStatus(err, c.repeatable(), e.served.Load())
-	if r.verdict == verdict.Refused {
+	if r.verdict == endpoint.Refused {
 		return r
 	}
 	return &failure{url: e.url, cause: r, final: sent && !r.verdict.Repeatable(c.repeatable())}

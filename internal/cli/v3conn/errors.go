@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/client"
-	"pando/internal/network/endpoint/verdict"
+	"pando/internal/network/endpoint"
 )
 
 // failure says why an endpoint has not carried out a call, or may not have.
@@ -35,15 +35,15 @@ type refusal struct {
 	code    codes.Code
 	message string
 	key     string // as in client.Error
-	verdict verdict.Verdict
+	verdict endpoint.Verdict
 }
 
-// fromStatus judges a gRPC error. read and served are as in verdict.Response.
+// fromStatus judges a gRPC error. read and served are as in endpoint.Response.
 func fromStatus(err error, read, served bool) *refusal {
 	s := status.Convert(err)
-	r := &refusal{code: s.Code(), message: s.Message(), verdict: verdict.Declined}
+	r := &refusal{code: s.Code(), message: s.Message(), verdict: endpoint.Declined}
 	if r.message != status.Convert(rpctypes.ErrGRPCNotSupportedForLearner).Message() {
-		r.verdict = verdict.VerdictOf(verdict.Response{Status: r.httpStatus(), Read: read, Served: served})
+		r.verdict = endpoint.VerdictOf(endpoint.Response{Status: r.httpStatus(), Read: read, Served: served})
 	}
 	return r
 }
@@ -83,7 +83,7 @@ func (r *refusal) Is(target error) bool {
 // Unwrap gives the refusal the form of package client, where a status from 500 on may pass.
 func (r *refusal) Unwrap() error {
 	e := &client.Error{Message: r.message, Status: http.StatusBadRequest, Key: r.key}
-	if r.verdict != verdict.Refused || r.Is(rpctypes.ErrTooManyRequests) {
+	if r.verdict != endpoint.Refused || r.Is(rpctypes.ErrTooManyRequests) {
 		e.Status = http.StatusServiceUnavailable
 	}
 	return e

@@ -1,11 +1,12 @@
-// Package doubt marks the errors of writes that may have been carried out, in either API.
-package doubt
+package endpoint
 
 import (
 	"context"
 	"errors"
 	"sync/atomic"
 )
+
+// This file marks the errors of writes that may have been carried out, in either API.
 
 // ErrInDoubt matches each error that Mark returns.
 var ErrInDoubt = errors.New("it is unknown whether the write was carried out")

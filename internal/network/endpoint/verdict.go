@@ -1,10 +1,4 @@
-// Package verdict is the one rule for what a response proves. Package client, the v3 connection,
-// the proxy and the commands all follow it.
-//
-// A gateway between a client and a member may respond in the member's place, even after it has passed
-// the request on. So a status alone proves little. A member is recognized by the marks that etcd and
-// every release of Pando put on their responses.
-package verdict
+package endpoint
 
 import (
 	"bufio"
@@ -13,6 +7,13 @@ import (
 	"regexp"
 	"strings"
 )
+
+// This file is the one rule for what a response proves. Package client, the v3 connection,
+// the proxy and the commands all follow it.
+//
+// A gateway between a client and a member may respond in the member's place, even after it has passed
+// the request on. So a status alone proves little. A member is recognized by the marks that etcd and
+// every release of Pando put on their responses.
 
 // Verdict says what has become of a request. The zero value is no verdict.
 type Verdict int

@@ -1,4 +1,4 @@
-package verdict
+package endpoint
 
 import (
 	"net/http"

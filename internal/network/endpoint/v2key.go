@@ -1,6 +1,4 @@
-// Package v2key is the one rule for turning what a user types into a key of the v2 API. Package
-// client and the commands follow it. It does not apply to v3 keys, which are taken as typed.
-package v2key
+package endpoint
 
 import (
 	"fmt"
@@ -8,6 +6,9 @@ import (
 	"slices"
 	"strings"
 )
+
+// This file is the one rule for turning what a user types into a key of the v2 API. Package
+// client and the commands follow it. It does not apply to v3 keys, which are taken as typed.
 
 // KeyName returns a key as the server's responses spell it. It begins with a slash, and has no empty
 // element, no "." and no "..". A ".." never leads above the root.

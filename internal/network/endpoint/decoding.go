@@ -1,12 +1,13 @@
-// Package decoding lets the caller of package client read a long answer piece by piece. As with
-// net/http/httptrace, the function travels in the context of the request.
-package decoding
+package endpoint
 
 import (
 	"context"
 	"encoding/json"
 	"io"
 )
+
+// This file lets the caller of package client read a long answer piece by piece. As with
+// net/http/httptrace, the function travels in the context of the request.
 
 // Decoder decodes the body of a successful answer. After a failure it may get that of another server.
 type Decoder func(body io.Reader, into any) error

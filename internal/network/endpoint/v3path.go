@@ -1,7 +1,8 @@
-// Package v3path knows the prefixes at which etcd's releases serve the v3 API as JSON.
-package v3path
+package endpoint
 
 import "strings"
+
+// This file knows the prefixes at which etcd's releases serve the v3 API as JSON.
 
 // V3Prefix is the current prefix of the JSON routes.
 const V3Prefix = "/v3/"
