@@ -10,7 +10,7 @@ import (
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
 )
@@ -35,7 +35,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h.cors.Set(w.Header(), r)
 	h.keys.SetDate(w)
-	if _, dropped := r.Body.(ability.DroppedBody); dropped {
+	if _, dropped := r.Body.(httpconn.DroppedBody); dropped {
 		keysapi.Refuse(w, r, wire.CauseTooMany)
 		return
 	}

@@ -12,7 +12,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/store"
 	"pando/test/harness/apitest"
 )
@@ -181,7 +181,7 @@ func TestTxnBeyondTheBudgetWritesNothing(t *testing.T) {
 }
 
 func TestDroppedBodyIsRefused(t *testing.T) {
-	r, _ := http.NewRequest("PUT", "/v2/keys/k", ability.DroppedBody{})
+	r, _ := http.NewRequest("PUT", "/v2/keys/k", httpconn.DroppedBody{})
 	w := httptest.NewRecorder()
 	apitest.NewRig(t, httpapi.Options{}).Handler.ServeHTTP(w, r)
 	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), wire.CauseTooMany) {

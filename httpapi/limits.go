@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 )
 
 // bodyBudget bounds the memory of all bodies that are longer than a chunk.
@@ -67,7 +67,7 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		Protocols:                    protocols,
 		ErrorLog:                     stdlog.New(errorLog{cmp.Or(log, zap.NewNop())}, "", 0),
 		HTTP2: &http.HTTP2Config{
-			MaxConcurrentStreams: l.Streams, WriteByteTimeout: pace.MaxSavedTimeouts * pace.PaceTimeout,
+			MaxConcurrentStreams: l.Streams, WriteByteTimeout: httpconn.MaxSavedTimeouts * httpconn.PaceTimeout,
 			MaxReadFrameSize: 16 << 10, // a proxy keeps a buffer of this size for each open gRPC stream
 			// No budget counts what has arrived and is not read yet.
 			MaxReceiveBufferPerConnection: 256 << 10, MaxReceiveBufferPerStream: 256 << 10,

@@ -11,7 +11,7 @@ import (
 	"pando/httpapi"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 	"pando/test/harness/apitest"
 )
 
@@ -50,13 +50,13 @@ func TestABodyThatNeverComesIsCut(t *testing.T) {
 		head := "PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Type: " + parse.FormType + "\r\nContent-Length: 70000\r\n\r\n"
 		c := dial()
 		c.Send(head + "value=")
-		checkCut(t, c, pace.PaceTimeout)
+		checkCut(t, c, httpconn.PaceTimeout)
 
 		c = dial()
 		c.Send(head + "value=" + strings.Repeat("x", wire.ChunkSize))
-		apitest.Pass(pace.PaceTimeout - 1)
+		apitest.Pass(httpconn.PaceTimeout - 1)
 		c.Send(strings.Repeat("x", wire.ChunkSize))
-		checkCut(t, c, pace.PaceTimeout)
+		checkCut(t, c, httpconn.PaceTimeout)
 		if g.View().Index != 3 {
 			t.Error("something was written")
 		}
@@ -75,7 +75,7 @@ func TestABodyThatIsNotReadIsNotWaitedForEither(t *testing.T) {
 			c.Send(request + " HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{")
 			_, err := io.Copy(io.Discard, c.Reader)
 			took := time.Since(start) // Go 1.27 lingers for half a second before it closes the connection
-			if err != nil || took.Truncate(time.Second) != pace.PaceTimeout {
+			if err != nil || took.Truncate(time.Second) != httpconn.PaceTimeout {
 				t.Errorf("%s: %v after %v", request, err, took)
 			}
 		}
@@ -90,7 +90,7 @@ func TestASlowBodyIsNotCut(t *testing.T) {
 		c := dial()
 		c.Send("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Type: " + parse.FormType + "\r\nContent-Length: 70006\r\n\r\nvalue=")
 		for range 7 {
-			apitest.Pass(pace.PaceTimeout / 5)
+			apitest.Pass(httpconn.PaceTimeout / 5)
 			c.Send(strings.Repeat("x", 10_000))
 		}
 		if resp := c.Answer("PUT"); resp.StatusCode != 201 {
@@ -140,7 +140,7 @@ func TestAListingThatNobodyReadsIsCut(t *testing.T) {
 		}
 		c := dial()
 		resp := c.Get("/v2/keys/d")
-		apitest.Pass(pace.PaceTimeout + time.Second)
+		apitest.Pass(httpconn.PaceTimeout + time.Second)
 		if _, err := io.Copy(io.Discard, resp.Body); err == nil {
 			t.Error("all of it came")
 		}
@@ -179,7 +179,7 @@ func TestAListingThatIsTakenInStepsIsNotCut(t *testing.T) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			apitest.Pass(step * pace.PaceTimeout)
+			apitest.Pass(step * httpconn.PaceTimeout)
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 )
 
 // member is the part of httpapi.Server that tells what a member knows. Its methods change nothing.
@@ -36,13 +36,13 @@ func newCollection(clusterID uint64) chi.Router {
 // paced gives each piece of a response its deadline.
 type paced struct {
 	w        http.ResponseWriter
-	schedule pace.Pace
+	schedule httpconn.Pace
 }
 
 func (p *paced) Write(b []byte) (written int, err error) {
-	for piece := range slices.Chunk(b, pace.MaxUnsent) {
+	for piece := range slices.Chunk(b, httpconn.MaxUnsent) {
 		// The error is ignored, because only connections support deadlines.
-		_ = http.NewResponseController(p.w).SetWriteDeadline(p.schedule.Next(len(piece), pace.PaceTimeout))
+		_ = http.NewResponseController(p.w).SetWriteDeadline(p.schedule.Next(len(piece), httpconn.PaceTimeout))
 		n, err := p.w.Write(piece)
 		written += n
 		if err != nil {

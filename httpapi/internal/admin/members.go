@@ -15,7 +15,7 @@ import (
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/failover"
+	"pando/internal/network/httpconn"
 	"pando/internal/network/urls"
 	"pando/store"
 )
@@ -138,7 +138,7 @@ func (ms *Members) awaitList(w http.ResponseWriter, r *http.Request) bool {
 		w.Header().Set("X-Pando-Catching-Up", "true")
 	}
 	if err != nil {
-		failover.ForceFailover(w.Header(), r) // even without a leader, any other member has a better list
+		httpconn.ForceFailover(w.Header(), r) // even without a leader, any other member has a better list
 		ms.Gate.FailMessage(w, r, err)
 	}
 	return err == nil

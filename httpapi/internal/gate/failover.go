@@ -7,15 +7,14 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
-	"pando/internal/network/failover"
+	"pando/internal/network/httpconn"
 	"pando/internal/wait"
 )
 
 // FailOver is called before a failure is written. It makes the client leave a member that cannot serve.
 func (g *Gate) FailOver(w http.ResponseWriter, r *http.Request, failure *wire.Failure) {
 	if failure.Status == http.StatusServiceUnavailable && g.Server.SendsElsewhere() {
-		failover.ForceFailover(w.Header(), r)
+		httpconn.ForceFailover(w.Header(), r)
 	}
 }
 
@@ -55,7 +54,7 @@ func DropIfAbandoned(w http.ResponseWriter, r *http.Request, began time.Time) er
 	if observed, ok := w.(*wire.StatusWriter); ok {
 		w = observed.Unwrap()
 	}
-	if conn, ok := w.(ability.DepartureTeller); ok && conn.ClientLeft() {
+	if conn, ok := w.(httpconn.DepartureTeller); ok && conn.ClientLeft() {
 		return context.Canceled
 	}
 	return r.Context().Err()

@@ -11,7 +11,7 @@ import (
 	"pando/httpapi/internal/wire"
 	"pando/internal/member/refusals"
 	"pando/internal/monitoring/audit"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/internal/security/budget"
@@ -164,7 +164,7 @@ var ErrMustWait = errors.New("the request has to wait")
 
 // MayWait reports whether the handler of a response may wait for something.
 func MayWait(w http.ResponseWriter) bool {
-	held, ok := w.(ability.HoldingWriter)
+	held, ok := w.(httpconn.HoldingWriter)
 	return !ok || held.MayWait()
 }
 

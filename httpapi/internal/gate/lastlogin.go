@@ -4,7 +4,7 @@ import (
 	"crypto/subtle"
 	"net/http"
 
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/auth"
 )
 
@@ -22,7 +22,7 @@ type lastLogin struct {
 
 // CredentialsOn is CredentialsOf for the request that w answers. w may be nil.
 func CredentialsOn(w http.ResponseWriter, r *http.Request) auth.Credentials {
-	conn, notes := w.(ability.NotingWriter)
+	conn, notes := w.(httpconn.NotingWriter)
 	header := r.Header["Authorization"]
 	if !notes || len(header) == 0 {
 		return CredentialsOf(r)

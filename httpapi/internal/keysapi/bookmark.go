@@ -12,7 +12,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/store"
 )
 
@@ -101,7 +101,7 @@ func (m *bookmarks) sendIfDue(w http.ResponseWriter, reached uint64) (done bool)
 }
 
 // send sends an event, in the form that was asked for.
-func (m *bookmarks) send(w http.ResponseWriter, chunker ability.ChunkingWriter, e *eventhistory.Event) error {
+func (m *bookmarks) send(w http.ResponseWriter, chunker httpconn.ChunkingWriter, e *eventhistory.Event) error {
 	if err := m.tellCleared(w); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 	"pando/internal/wait"
 	"pando/store/jsonstring"
 )
@@ -19,7 +19,7 @@ type encoder struct {
 	buf      []byte
 	out      http.ResponseWriter
 	pace     *http.ResponseController // nil until a piece has been sent
-	schedule pace.Pace
+	schedule httpconn.Pace
 	top      string // the key that was asked for
 	// path is the escaped key of the directory that is being listed.
 	path []byte
@@ -88,7 +88,7 @@ func (e *encoder) send() {
 	if e.err == nil && !e.head {
 		if e.pace != nil {
 			// The error is ignored, because only connections support deadlines.
-			_ = e.pace.SetWriteDeadline(e.schedule.Next(len(e.buf), pace.PaceTimeout))
+			_ = e.pace.SetWriteDeadline(e.schedule.Next(len(e.buf), httpconn.PaceTimeout))
 		}
 		_, e.err = e.out.Write(e.buf)
 	}

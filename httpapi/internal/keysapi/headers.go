@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/store"
 	"pando/tree"
 )
@@ -21,7 +21,7 @@ var (
 // etcd index, and v gives the position in the log.
 func (h *Handler) setHeaders(w http.ResponseWriter, index uint64, v *store.View) {
 	header := w.Header()
-	if fields, ok := w.(ability.FieldsWriter); ok && len(header) == 0 {
+	if fields, ok := w.(httpconn.FieldsWriter); ok && len(header) == 0 {
 		b := append(fields.FieldBuffer(), "Content-Type: application/json"...)
 		fields.SetFields(h.appendPosition(b, index, v))
 		return
@@ -47,7 +47,7 @@ func (h *Handler) appendPosition(b []byte, index uint64, v *store.View) []byte {
 // the value as a page of this server, or running it as a script.
 func (h *Handler) setValueHeaders(w http.ResponseWriter, v *store.View, n *tree.Node) {
 	header := w.Header()
-	if fields, ok := w.(ability.FieldsWriter); ok && len(header) == 0 && !isLong(n) {
+	if fields, ok := w.(httpconn.FieldsWriter); ok && len(header) == 0 && !isLong(n) {
 		b := append(fields.FieldBuffer(), "Cache-Control: no-store\r\nContent-Type: application/octet-stream"...)
 		b = strconv.AppendUint(append(b, "\r\nEtag: \""...), n.Modified(), 10)
 		b = append(b, "\"\r\nX-Content-Type-Options: nosniff"...)

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"pando/httpapi/internal/parse"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/access"
 	"pando/raft"
 	"pando/store"
@@ -32,7 +32,7 @@ var heldWrites sync.Pool
 
 // writeLater sends a command through the log, and holds the response until its event is there.
 // Where many write at a time, that takes much less than a goroutine that waits for each.
-func (q *request) writeLater(w ability.HoldingWriter) error {
+func (q *request) writeLater(w httpconn.HoldingWriter) error {
 	hw, reused := heldWrites.Get().(*heldWrite)
 	if !reused {
 		hw = new(heldWrite)

@@ -6,7 +6,7 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/store"
@@ -39,7 +39,7 @@ func (h *Handler) ServeKey(w http.ResponseWriter, r *http.Request, key string) {
 	}
 	v, err := q.admit()
 	if errors.Is(err, gate.ErrMustWait) {
-		w.(ability.HoldingWriter).Decline()
+		w.(httpconn.HoldingWriter).Decline()
 		return
 	}
 	if err == nil {

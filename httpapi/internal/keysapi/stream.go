@@ -5,7 +5,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 )
 
 // eventMessage is an event as one watch gets it.
@@ -19,7 +19,7 @@ type eventMessage struct {
 // send writes the message. All watchers of an event share its encoding, which stays in memory as
 // long as the event is in the history. A long event is encoded piece by piece for each watcher
 // instead. With a chunker the pieces become one chunk, whose length a first pass finds.
-func (m eventMessage) send(w http.ResponseWriter, chunker ability.ChunkingWriter) error {
+func (m eventMessage) send(w http.ResponseWriter, chunker httpconn.ChunkingWriter) error {
 	if m.event.Size() <= wire.ChunkSize && !m.exact && !m.private {
 		return writeBetween(w, m.head, m.event.Encoded(encodeEvent), m.tail)
 	}

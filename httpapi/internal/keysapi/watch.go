@@ -8,7 +8,7 @@ import (
 	"pando/httpapi/framing"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/auth"
 	"pando/internal/security/budget"
 	"pando/internal/security/traffic"
@@ -19,25 +19,25 @@ import (
 // causeTooManyWatchers is the cause of the error for a watch beyond the budget.
 const causeTooManyWatchers = "etcdserver: too many watchers"
 
-// parkerOf returns the ability.ParkingWriter that w is or wraps, or nil. A watch has to use it: nothing else
+// parkerOf returns the httpconn.ParkingWriter that w is or wraps, or nil. A watch has to use it: nothing else
 // tells it there that its client has left.
-func parkerOf(w http.ResponseWriter) ability.ParkingWriter {
+func parkerOf(w http.ResponseWriter) httpconn.ParkingWriter {
 	if counted, ok := w.(*wire.StatusWriter); ok {
 		w = counted.ResponseWriter
 	}
-	parking, _ := w.(ability.ParkingWriter)
+	parking, _ := w.(httpconn.ParkingWriter)
 	return parking
 }
 
-// yields is ability.YieldingWriter.Yields. Any other response has its own goroutine, and never yields.
+// yields is httpconn.YieldingWriter.Yields. Any other response has its own goroutine, and never yields.
 func yields(w http.ResponseWriter, size int) bool {
-	shared, ok := w.(ability.YieldingWriter)
+	shared, ok := w.(httpconn.YieldingWriter)
 	return ok && shared.Yields(size)
 }
 
-// willWait is ability.HoldingWriter.WillWait. Any other response has its own goroutine, and may always wait.
+// willWait is httpconn.HoldingWriter.WillWait. Any other response has its own goroutine, and may always wait.
 func willWait(w http.ResponseWriter) {
-	if parked, ok := w.(ability.HoldingWriter); ok {
+	if parked, ok := w.(httpconn.HoldingWriter); ok {
 		parked.WillWait()
 	}
 }
@@ -257,9 +257,9 @@ func (wr *watchResponse) waitAndWrite(w http.ResponseWriter, r *http.Request, wo
 // send writes an event. Some streams get some events twice, as from etcd.
 func (wr *watchResponse) send(w http.ResponseWriter, e *eventhistory.Event) error {
 	wr.client.Transferred(e.Size())
-	var chunker ability.ChunkingWriter
+	var chunker httpconn.ChunkingWriter
 	if wr.stream {
-		chunker, _ = w.(ability.ChunkingWriter)
+		chunker, _ = w.(httpconn.ChunkingWriter)
 	}
 	w, release := wr.gate.PinValues(w, e.Size())
 	defer release()

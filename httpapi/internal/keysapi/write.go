@@ -6,7 +6,7 @@ import (
 
 	"pando/eventhistory"
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/access"
 	"pando/store"
 )
@@ -21,7 +21,7 @@ func (q *request) write(admitted *store.View) error {
 		return err
 	}
 	q.admittedAt = admitted.RaftIndex
-	if w, ok := q.w.(ability.HoldingWriter); ok && q.isHeld(w) {
+	if w, ok := q.w.(httpconn.HoldingWriter); ok && q.isHeld(w) {
 		return q.writeLater(w)
 	}
 	ctx, done := q.gate.WriteContext(q.w, q.r)
@@ -54,7 +54,7 @@ func (q *request) completeCommand(admitted *store.View) error {
 
 // isHeld reports whether the write waits for the log without a goroutine. It must do so if its handler
 // may not wait. It also does so if many clients write at once.
-func (q *request) isHeld(w ability.HoldingWriter) bool {
+func (q *request) isHeld(w httpconn.HoldingWriter) bool {
 	if !w.MayWait() {
 		return true
 	}

@@ -12,8 +12,7 @@ import (
 	"time"
 
 	"pando/httpapi/internal/wire"
-	"pando/internal/network/ability"
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/budget"
 	"pando/store"
 )
@@ -76,7 +75,7 @@ func (b *body) giveBack(n int64) {
 
 // AwaitsBody reports whether the client of a request may still have to send its body.
 func AwaitsBody(r *http.Request) bool {
-	_, whole := r.Body.(ability.WholeBody)
+	_, whole := r.Body.(httpconn.WholeBody)
 	return r.ContentLength != 0 && !whole
 }
 
@@ -88,7 +87,7 @@ func (b *body) read(w http.ResponseWriter, r *http.Request, max int64) (string, 
 	if r.ContentLength == 0 {
 		return "", nil
 	}
-	if whole, ok := r.Body.(ability.WholeBody); ok && r.ContentLength <= max {
+	if whole, ok := r.Body.(httpconn.WholeBody); ok && r.ContentLength <= max {
 		return whole.Whole(), nil
 	}
 	text, err := b.receive(max)
@@ -173,13 +172,13 @@ func (b *body) unpack(r io.Reader, what string, max int64) (string, error) {
 	}, max)
 }
 
-// StartReadDeadline gives the client pace.PaceTimeout for the next piece of its body. It is called for
+// StartReadDeadline gives the client httpconn.PaceTimeout for the next piece of its body. It is called for
 // every request with a body, even if nobody reads that: net/http reads the rest of a body before it
 // answers, and would wait for ever. The deadline is not cleared if a body is given up; the next
 // request gets its own.
 func StartReadDeadline(w http.ResponseWriter) {
 	// The error is ignored, because only connections support deadlines.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(pace.PaceTimeout))
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(httpconn.PaceTimeout))
 }
 
 // clearReadDeadline is called when the body has been read. From then on the client may be silent

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 )
 
 // bodyTurn is how long a connection keeps its place in Server.longBodies while it waits for its client.
@@ -94,7 +94,7 @@ func (c *conn) dropBody(x *exchange, used int) nextStep {
 	if err != nil {
 		return closeConn
 	}
-	x.request.Body, x.wantsClose = ability.DroppedBody{}, true
+	x.request.Body, x.wantsClose = httpconn.DroppedBody{}, true
 	x.request.RemoteAddr, x.request.TLS = c.remoteAddr, c.tlsState
 	return nextRequest
 }

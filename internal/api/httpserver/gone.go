@@ -1,6 +1,6 @@
 package httpserver
 
-import "pando/internal/network/ability"
+import "pando/internal/network/httpconn"
 
 // ClientLeft reports whether the client has closed its side of the connection. Only a handler that
 // may wait calls it.
@@ -18,4 +18,4 @@ func (w *response) ClientLeft() bool {
 }
 
 // Package httpapi finds this by type assertion.
-var _ ability.DepartureTeller = (*response)(nil)
+var _ httpconn.DepartureTeller = (*response)(nil)

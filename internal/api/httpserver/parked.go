@@ -45,7 +45,7 @@ func (w *response) ParkUnanswered(write func(http.ResponseWriter) (done bool), e
 	w.parked = &parkedResponse{write: write, end: end, unanswered: true}
 }
 
-// Yields implements ability.YieldingWriter. Only a worker yields.
+// Yields implements httpconn.YieldingWriter. Only a worker yields.
 func (w *response) Yields(size int) bool { return w.worker != nil && w.worker.endsTurn(size) }
 
 // startParked sends the head of a parked response, and what there is to write already.

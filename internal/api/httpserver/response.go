@@ -6,8 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"pando/internal/network/ability"
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 	"pando/internal/network/socket"
 )
 
@@ -259,7 +258,7 @@ func (w *response) SetReadDeadline(time.Time) error { return nil }
 func (w *response) SetWriteDeadline(t time.Time) error {
 	switch {
 	case !t.IsZero() && !w.hasDeadline:
-		w.conn.limitUnsent(pace.MaxUnsent)
+		w.conn.limitUnsent(httpconn.MaxUnsent)
 		w.conn.leavePlace() // other long bodies must not wait for this client's reads
 	case t.IsZero() && w.hasDeadline:
 		w.conn.limitUnsent(0)
@@ -290,11 +289,11 @@ func (w *response) reset() {
 
 // Package httpapi finds these by type assertion.
 var (
-	_ ability.FieldsWriter   = (*response)(nil)
-	_ ability.HoldingWriter  = (*response)(nil)
-	_ ability.NotingWriter   = (*response)(nil)
-	_ ability.ParkingWriter  = (*response)(nil)
-	_ ability.YieldingWriter = (*response)(nil)
-	_ ability.ChunkingWriter = (*response)(nil)
-	_ ability.WholeBody      = (*body)(nil)
+	_ httpconn.FieldsWriter   = (*response)(nil)
+	_ httpconn.HoldingWriter  = (*response)(nil)
+	_ httpconn.NotingWriter   = (*response)(nil)
+	_ httpconn.ParkingWriter  = (*response)(nil)
+	_ httpconn.YieldingWriter = (*response)(nil)
+	_ httpconn.ChunkingWriter = (*response)(nil)
+	_ httpconn.WholeBody      = (*body)(nil)
 )

@@ -17,7 +17,7 @@ import (
 
 	"pando/internal/api/inbox"
 	"pando/internal/host/memory"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/network/socket"
 	"pando/internal/wait"
 )
@@ -69,7 +69,7 @@ type Options struct {
 // Server serves plain requests, and hands other connections over to net/http.
 type Server struct {
 	handler http.Handler
-	instant ability.InstantHandler // handler, or nil
+	instant httpconn.InstantHandler // handler, or nil
 	options Options
 	netHTTP *inbox.Inbox
 	poller  *poller // nil: there is no epoll, and net/http serves everything
@@ -103,7 +103,7 @@ func New(h http.Handler, o Options) *Server {
 		netHTTP: inbox.NewInbox(),
 		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
 	}
-	s.instant, _ = h.(ability.InstantHandler)
+	s.instant, _ = h.(httpconn.InstantHandler)
 	s.longBodies = make(chan struct{}, min(memory.ProcessMemoryLimit().Bodies()/(8*maxBody), math.MaxInt32)) // with copies and answer
 	if s.options.Held == nil {
 		s.options.Held = func() {}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 )
 
 // Each of these responses always has more to do, and there are more of them than workers. None may keep
@@ -31,7 +31,7 @@ func TestBusyResponsesLeaveWorkersToOthers(t *testing.T) {
 			wakers, over := make(chan func(), crowd+1), make(chan struct{})
 			var begun, ended atomic.Bool
 			g := newRig(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				parking, isBusy := w.(ability.ParkingWriter), r.URL.Path == "/busy"
+				parking, isBusy := w.(httpconn.ParkingWriter), r.URL.Path == "/busy"
 				wakers <- parking.Waker()
 				parking.Park(func(w http.ResponseWriter) bool {
 					if !isBusy {

@@ -15,9 +15,7 @@ import (
 	"pando/internal/api/inbox"
 	"pando/internal/api/proxy"
 	v3 "pando/internal/api/v3"
-	"pando/internal/network/ability"
-	"pando/internal/network/failover"
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 	"pando/internal/network/socket"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
@@ -49,14 +47,14 @@ type Served interface {
 
 // The servers of a port find these by type assertion.
 var (
-	_ ability.InstantHandler = instantReads{}
-	_ httpserver.Conn        = (*limitedConn)(nil)
-	_ httpapi.Conn           = (*limitedConn)(nil)
-	_ ability.ClosedTeller   = (*limitedConn)(nil)
-	_ httpserver.Conn        = (*frontConn)(nil)
-	_ httpapi.Conn           = (*frontConn)(nil)
-	_ httpserver.Revocable   = (*frontConn)(nil)
-	_ grpcserver.Secure      = secureRPCConn{}
+	_ httpconn.InstantHandler = instantReads{}
+	_ httpserver.Conn         = (*limitedConn)(nil)
+	_ httpapi.Conn            = (*limitedConn)(nil)
+	_ httpconn.ClosedTeller   = (*limitedConn)(nil)
+	_ httpserver.Conn         = (*frontConn)(nil)
+	_ httpapi.Conn            = (*frontConn)(nil)
+	_ httpserver.Revocable    = (*frontConn)(nil)
+	_ grpcserver.Secure       = secureRPCConn{}
 )
 
 // bodyTimeout is how long the body of a plain request may take: it is no longer than a chunk of those that httpapi reads.
@@ -158,7 +156,7 @@ func (p *clientPort) withV3(api http.Handler, rpc RPC) http.Handler {
 	if rpc == nil {
 		return api
 	}
-	gateway := httpapi.WithCORS(p.cfg.CORS, failover.FailoverGateway(rpc.Gateway(), p.member.SendsElsewhere))
+	gateway := httpapi.WithCORS(p.cfg.CORS, httpconn.FailoverGateway(rpc.Gateway(), p.member.SendsElsewhere))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case isRPC(r):
@@ -233,7 +231,7 @@ func openAccounts(port *http.Server, b *budget.Budget) {
 	}
 }
 
-// limitUnsent makes writes follow the client's reads, as package pace needs. A handler of net/http
+// limitUnsent makes writes follow the client's reads, as package httpconn needs. A handler of net/http
 // cannot reach its socket, so the limit holds for the connection's whole life.
 func (c *limitedConn) limitUnsent() {
 	below := c.Conn
@@ -241,6 +239,6 @@ func (c *limitedConn) limitUnsent() {
 		below = c.wire.Conn
 	}
 	if tcp, ok := socket.Direct(below).(*socket.Conn); ok {
-		tcp.LimitUnsent(pace.MaxUnsent)
+		tcp.LimitUnsent(httpconn.MaxUnsent)
 	}
 }

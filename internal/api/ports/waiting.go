@@ -7,7 +7,7 @@ import (
 
 	"pando/httpapi"
 	v3 "pando/internal/api/v3"
-	"pando/internal/network/failover"
+	"pando/internal/network/httpconn"
 )
 
 // waitingCause is what the clients of a Waiting member are told.
@@ -39,7 +39,7 @@ func answerWaiting(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if r.URL.Path != "/health" {
-		failover.ForceFailover(w.Header(), r)
+		httpconn.ForceFailover(w.Header(), r)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusServiceUnavailable)

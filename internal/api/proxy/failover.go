@@ -148,7 +148,7 @@ func keepBody(r *http.Request) (*http.Request, error) {
 }
 
 // inMemory reads a refusal, and releases its connection. A member cuts some refusals short on purpose (see
-// package failover). The result is whole, because the proxy fails over in the client's place.
+// package httpconn). The result is whole, because the proxy fails over in the client's place.
 func inMemory(refusal *http.Response) *http.Response {
 	defer refusal.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(refusal.Body, bufferSize))

@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"pando/httpapi/framing"
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 )
 
 const (
 	// paceTimeout is how long a client may take for each paceBytes of a body, and for each piece of an answer, as on a
 	// member's port.
-	paceTimeout = pace.PaceTimeout
-	paceBytes   = pace.PacePiece
+	paceTimeout = httpconn.PaceTimeout
+	paceBytes   = httpconn.PacePiece
 )
 
 // pacedBody gives a client a deadline for each piece of its body. After the last the connection may be silent for as
@@ -72,7 +72,7 @@ type pacedWriter struct {
 	http.ResponseWriter
 	c        *http.ResponseController
 	pace     time.Duration // for each piece
-	schedule pace.Pace
+	schedule httpconn.Pace
 }
 
 func newPacedWriter(w http.ResponseWriter, pace time.Duration) *pacedWriter {
@@ -99,7 +99,7 @@ func (w *pacedWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 type pacedConn struct {
 	net.Conn
 	pace     time.Duration // for each piece
-	schedule pace.Pace
+	schedule httpconn.Pace
 }
 
 func (c *pacedConn) Write(b []byte) (int, error) {

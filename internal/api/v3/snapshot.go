@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"pando/internal/api/grpcserver"
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
 	"pando/internal/security/turns"
@@ -87,7 +87,7 @@ type blobs struct {
 	stream   pb.Maintenance_SnapshotServer
 	guard    *access.Guard
 	account  *budget.Account
-	schedule pace.Pace
+	schedule httpconn.Pace
 	left     int64
 	sum      hash.Hash
 }
@@ -102,7 +102,7 @@ func (b *blobs) Write(p []byte) (int, error) {
 // send sends one blob, which the caller may reuse afterwards. It disconnects a client that misses the
 // blob's deadline, or that stalls while it holds up another request.
 func (b *blobs) send(blob []byte) error {
-	deadline := b.schedule.Next(len(blob), pace.PaceTimeout)
+	deadline := b.schedule.Next(len(blob), httpconn.PaceTimeout)
 	late := time.AfterFunc(time.Until(deadline), func() { b.account.Cut(tooSlow) })
 	defer late.Stop()
 	done := b.guard.Writing(access.Snapshot, func() { b.account.Cut(turns.WhyAborted) })

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/logging"
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 )
 
 // maxError bounds an error in the log: it may quote the other side's certificate.
@@ -57,7 +57,7 @@ func (s *Source) ConnState(c net.Conn, state http.ConnState) {
 		case http.StateNew:
 			s.connections.add(conn.NetConn(), nil)
 		case http.StateHijacked: // a member's stream: net/http does not report its end
-			if _, tells := conn.NetConn().(ability.ClosedTeller); !tells {
+			if _, tells := conn.NetConn().(httpconn.ClosedTeller); !tells {
 				s.connections.remove(conn.NetConn())
 			}
 		case http.StateClosed:

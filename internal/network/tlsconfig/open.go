@@ -7,7 +7,7 @@ import (
 	"net"
 	"sync"
 
-	"pando/internal/network/ability"
+	"pando/internal/network/httpconn"
 	"pando/internal/wait"
 )
 
@@ -102,7 +102,7 @@ func (s *Source) takeRefused(demanded bool) map[net.Conn]error {
 	defer s.connections.mu.Unlock()
 	refused := map[net.Conn]error{}
 	for conn, a := range s.connections.open {
-		if c, ok := conn.(ability.ClosedTeller); ok && c.Closed() {
+		if c, ok := conn.(httpconn.ClosedTeller); ok && c.Closed() {
 			delete(s.connections.open, conn)
 			continue
 		}

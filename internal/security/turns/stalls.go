@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 )
 
 // WhyAborted is the reason that the log gives for the end of a stalled write.
@@ -17,12 +17,12 @@ type write struct {
 }
 
 // Writing is called before a request that has a place writes to its client. The caller calls done
-// after the write. A write has stalled once it has taken pace.PaceTimeout. If another request needs the
+// after the write. A write has stalled once it has taken httpconn.PaceTimeout. If another request needs the
 // place then, the Queue calls abort, which has to make the write fail and must not block. abort is
 // never called after done has returned.
 func (q *Queue) Writing(abort func()) (done func()) {
 	w := &write{abort: abort}
-	timer := time.AfterFunc(pace.PaceTimeout, func() { q.noteStalled(w) })
+	timer := time.AfterFunc(httpconn.PaceTimeout, func() { q.noteStalled(w) })
 	return func() {
 		timer.Stop()
 		q.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pando/internal/network/pace"
+	"pando/internal/network/httpconn"
 )
 
 func anybody() Client { return Client{} }
@@ -36,7 +36,7 @@ func download(t *testing.T, q *Queue, eachWrite time.Duration) context.Context {
 func TestOnlyTheOldestStallMakesRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := New(Limit{Places: 3})
-		reading, older := download(t, q, pace.PaceTimeout-time.Second), download(t, q, time.Hour)
+		reading, older := download(t, q, httpconn.PaceTimeout-time.Second), download(t, q, time.Hour)
 		time.Sleep(time.Second)
 		newer := download(t, q, time.Hour)
 		time.Sleep(10 * time.Minute)
@@ -57,8 +57,8 @@ func TestOnlyTheOldestStallMakesRoom(t *testing.T) {
 func TestAClientThatReadsAgainKeepsItsPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := New(Limit{Places: 1})
-		paused := download(t, q, 2*pace.PaceTimeout)
-		time.Sleep(2*pace.PaceTimeout + time.Second)
+		paused := download(t, q, 2*httpconn.PaceTimeout)
+		time.Sleep(2*httpconn.PaceTimeout + time.Second)
 		_, err := q.Enter(t.Context(), anybody)
 		if err != ErrBusy || paused.Err() != nil {
 			t.Errorf("the new request: %v; the download: %v", err, paused.Err())
@@ -73,7 +73,7 @@ func TestAWaitingRequestGetsThePlaceOfAStall(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		_, err := q.Enter(ctx, anybody)
-		if err != nil || time.Since(began) != pace.PaceTimeout {
+		if err != nil || time.Since(began) != httpconn.PaceTimeout {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})

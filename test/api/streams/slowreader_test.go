@@ -19,7 +19,7 @@ import (
 )
 
 // A slow reader needs many minutes to empty a socket buffer of megabytes, and would miss its deadline
-// meanwhile. Package pace tests the deadlines. This test checks that every path keeps the buffer small.
+// meanwhile. Package httpconn tests the deadlines. This test checks that every path keeps the buffer small.
 func TestLongResponsesFollowTheirReader(t *testing.T) {
 	need.Test(t, need.Linux())
 	t.Parallel()

@@ -1,14 +1,15 @@
-// Package failover makes Patroni and python-etcd leave a member that cannot serve them.
-//
-// Most clients try the next member after a 503. These two stay with any member that responds, and move
-// on only after a timeout or a broken connection. So their refusal announces a longer body than it has,
-// and the connection closes. The status and the cause are still there for a person or a proxy to read.
-package failover
+package httpconn
 
 import (
 	"net/http"
 	"strings"
 )
+
+// This file makes Patroni and python-etcd leave a member that cannot serve them.
+//
+// Most clients try the next member after a 503. These two stay with any member that responds, and move
+// on only after a timeout or a broken connection. So their refusal announces a longer body than it has,
+// and the connection closes. The status and the cause are still there for a person or a proxy to read.
 
 // announcedLength is more bytes than any refusal has.
 const announcedLength = "65536"

@@ -1,13 +1,14 @@
-// Package ability has the optional methods of connections, handlers, bodies and responses. Their
-// interfaces belong to packages net and net/http, so these methods are found by type assertion. A
-// missing method would switch its feature off silently. So both sides name these types, and each
-// implementer has the compiler check its methods with a blank variable.
-package ability
+package httpconn
 
 import (
 	"io"
 	"net/http"
 )
+
+// This file has the optional methods of connections, handlers, bodies and responses. Their
+// interfaces belong to packages net and net/http, so these methods are found by type assertion. A
+// missing method would switch its feature off silently. So both sides name these types, and each
+// implementer has the compiler check its methods with a blank variable.
 
 // DepartureTeller is a response of package httpserver, whose requests have a context that never ends.
 type DepartureTeller interface {

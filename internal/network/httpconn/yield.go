@@ -1,4 +1,4 @@
-package ability
+package httpconn
 
 // YieldingWriter is a parked response that shares a worker with other responses. Package httpserver
 // implements it.

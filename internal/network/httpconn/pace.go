@@ -1,11 +1,12 @@
-// Package pace decides how long a client may take to read a long response.
+package httpconn
+
+import "time"
+
+// This file decides how long a client may take to read a long response.
 //
 // A server cannot see a client read. It sees only that the buffers between them take more bytes, and
 // the buffers do so in steps of 100 KB or more. So a write has no fixed timeout. Instead, the bytes
 // that were written earlier earn the client the time that it needs to read them.
-package pace
-
-import "time"
 
 const (
 	// PacePiece is how many bytes a client has to read in each Timeout, on average.
