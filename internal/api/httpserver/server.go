@@ -15,7 +15,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/api/inbox"
 	"pando/internal/host/memory"
 	"pando/internal/network/httpconn"
 	"pando/internal/network/socket"
@@ -71,7 +70,7 @@ type Server struct {
 	handler http.Handler
 	instant httpconn.InstantHandler // handler, or nil
 	options Options
-	netHTTP *inbox.Inbox
+	netHTTP *Inbox
 	poller  *poller // nil: there is no epoll, and net/http serves everything
 	// The workers for responses after Park, and for those after Hold.
 	parkedWorkers, heldWorkers workers
@@ -100,7 +99,7 @@ func New(h http.Handler, o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, zap.NewNop())
 	s := &Server{
 		handler: h, options: o, parkAfter: parkAfter,
-		netHTTP: inbox.NewInbox(),
+		netHTTP: NewInbox(),
 		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
 	}
 	s.instant, _ = h.(httpconn.InstantHandler)

@@ -12,7 +12,6 @@ import (
 	"pando/httpapi"
 	"pando/internal/api/grpcserver"
 	"pando/internal/api/httpserver"
-	"pando/internal/api/inbox"
 	"pando/internal/api/proxy"
 	v3 "pando/internal/api/v3"
 	"pando/internal/network/httpconn"
@@ -68,7 +67,7 @@ type clientPort struct {
 	budget *budget.Budget
 	// All are nil without the v3 API. sniffed gets HTTP/2 over TLS that turned out not to be gRPC.
 	// anyPings is toRPC for clients that may ping as they like.
-	toRPC, anyPings, sniffed *inbox.Inbox
+	toRPC, anyPings, sniffed *httpserver.Inbox
 }
 
 // ServeClients begins to answer a member's clients, and its monitoring. rpc is nil without the v3
@@ -95,7 +94,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 	var others net.Listener = wrongSchemes{p.front.Others(), p}
 	if rpc != nil {
 		c.limits.Streams = p.cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
-		c.toRPC, c.anyPings, c.sniffed = inbox.NewInbox(), inbox.NewInbox(), inbox.NewInbox()
+		c.toRPC, c.anyPings, c.sniffed = httpserver.NewInbox(), httpserver.NewInbox(), httpserver.NewInbox()
 		others = sorter{others, c.handOverRPC, false}
 	}
 	forHTTP, forRPC := c.newServer(h), c.newServer(onlyRPC(rpc))

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pando/httpapi"
-	"pando/internal/api/inbox"
+	"pando/internal/api/httpserver"
 	"pando/internal/api/sniff"
 	"pando/internal/network/socket"
 )
@@ -28,7 +28,7 @@ type securePort struct {
 	port   *clientPort
 	config *tls.Config
 	// Connections on their way to package httpserver, and to net/http as they are.
-	toFront, toHTTP *inbox.Inbox
+	toFront, toHTTP *httpserver.Inbox
 }
 
 // serveSecure begins to serve a TLS listener. server is the net/http that belongs to it.
@@ -39,7 +39,7 @@ func (p *clientPort) serveSecure(l listener, server *http.Server) {
 		hello.Conn.(*limitedConn).offersHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
 		return choose(hello)
 	}
-	s := &securePort{listener: l, port: p, config: config, toFront: inbox.NewInbox(), toHTTP: inbox.NewInbox()}
+	s := &securePort{listener: l, port: p, config: config, toFront: httpserver.NewInbox(), toHTTP: httpserver.NewInbox()}
 	p.accept(p.front.Serve, s.toFront)
 	p.accept(server.Serve, s)
 	p.accept(server.Serve, s.toHTTP)

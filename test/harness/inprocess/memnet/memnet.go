@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"pando/internal/api/inbox"
+	"pando/internal/api/httpserver"
 	"pando/internal/wait"
 )
 
@@ -73,13 +73,13 @@ func (n *Network) Refuse(prefix string) { n.change(func() { n.refused = prefix }
 type Host struct {
 	n     *Network
 	name  string
-	ports map[string]*inbox.Inbox // by address
+	ports map[string]*httpserver.Inbox // by address
 	dead  bool
 }
 
 // Host returns a host, which replaces any earlier one of that name.
 func (n *Network) Host(name string) *Host {
-	h := &Host{n: n, name: name, ports: map[string]*inbox.Inbox{}}
+	h := &Host{n: n, name: name, ports: map[string]*httpserver.Inbox{}}
 	n.change(func() { n.hosts[name] = h })
 	return h
 }
@@ -106,7 +106,7 @@ func (h *Host) Revive() { h.n.change(func() { h.dead, h.n.hosts[h.name] = false,
 
 // Listen implements host.Network.
 func (h *Host) Listen(address string) net.Listener {
-	l := inbox.NewInbox()
+	l := httpserver.NewInbox()
 	h.n.change(func() { h.ports[address] = l })
 	return l
 }

@@ -1,5 +1,4 @@
-// Package inbox has the listener by which a server gets connections that another has accepted.
-package inbox
+package httpserver
 
 import (
 	"net"
