@@ -10,7 +10,6 @@ import (
 
 	"pando/httpapi"
 	"pando/internal/api/httpserver"
-	"pando/internal/api/sniff"
 	"pando/internal/network/socket"
 )
 
@@ -92,7 +91,7 @@ func (p *securePort) routeHTTP2(c *secureConn) {
 	isRPC := p.onlyRPC
 	if !isRPC {
 		_ = c.SetDeadline(time.Now().Add(p.port.limits.HeaderTimeout))
-		isRPC, c.unread = sniff.GRPC(c.Conn, uint32(p.port.limits.Streams))
+		isRPC, c.unread = sniffGRPC(c.Conn, uint32(p.port.limits.Streams))
 		_ = c.SetDeadline(time.Time{})
 	}
 	c.below.head.Close() // the heads of HTTP/2 are counted one by one

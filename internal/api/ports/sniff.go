@@ -1,14 +1,4 @@
-// Package sniff finds out whether an HTTP/2 connection will carry nothing but gRPC.
-//
-// gRPC's own transport costs a fraction of net/http's, but answers everything else with 415. A
-// proxy may send both kinds of request on one connection, so a first call of gRPC proves nothing.
-// A connection counts as gRPC only if a gRPC library is at its other end, which takes three signs:
-// its settings, the headers of its first request, and no header that a proxy adds. A doubt costs
-// only speed: net/http serves gRPC too.
-//
-// Clients send no request before they have the server's settings. So the package sends some, and
-// hides their acknowledgement from the server that gets the connection.
-package sniff
+package ports
 
 import (
 	"bytes"
@@ -19,6 +9,17 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 )
+
+// This file finds out whether an HTTP/2 connection will carry nothing but gRPC.
+//
+// gRPC's own transport costs a fraction of net/http's, but answers everything else with 415. A
+// proxy may send both kinds of request on one connection, so a first call of gRPC proves nothing.
+// A connection counts as gRPC only if a gRPC library is at its other end, which takes three signs:
+// its settings, the headers of its first request, and no header that a proxy adds. A doubt costs
+// only speed: net/http serves gRPC too.
+//
+// Clients send no request before they have the server's settings. So the package sends some, and
+// hides their acknowledgement from the server that gets the connection.
 
 const (
 	frameHead = 9
@@ -31,10 +32,10 @@ const (
 	noPriorities http2.SettingID = 9
 )
 
-// GRPC reads the beginning of a connection, which the caller has given a deadline. The server that
+// sniffGRPC reads the beginning of a connection, which the caller has given a deadline. The server that
 // gets the connection has to read replay first, and has to allow so many streams. After an error,
 // and if the client says nothing, the connection is not gRPC: net/http decides what to do.
-func GRPC(conn io.ReadWriter, streams uint32) (is bool, replay []byte) {
+func sniffGRPC(conn io.ReadWriter, streams uint32) (is bool, replay []byte) {
 	s := &sniffer{conn: conn, out: http2.NewFramer(conn, nil)}
 	if !s.take(len(http2.ClientPreface)) || string(s.read) != http2.ClientPreface {
 		return false, s.read

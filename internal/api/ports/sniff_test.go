@@ -1,4 +1,4 @@
-package sniff
+package ports
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ func client(settings []http2.Setting, steps ...string) []byte {
 // sniffed returns the verdict, all that the server then reads, and what the client was sent.
 func sniffed(sent []byte) (is bool, passed, answered []byte) {
 	in, out := bytes.NewBuffer(sent), new(bytes.Buffer)
-	is, replay := GRPC(struct {
+	is, replay := sniffGRPC(struct {
 		io.Reader
 		io.Writer
 	}{in, out}, 100)
