@@ -14,7 +14,7 @@ import (
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/wire"
 	"pando/internal/backup/past"
-	"pando/internal/host/memory"
+	"pando/internal/host"
 	"pando/internal/member/clock"
 	"pando/internal/member/health"
 	"pando/internal/monitoring/audit"
@@ -161,7 +161,7 @@ func New(s Server, o Options) http.Handler {
 	g := &gate.Gate{Server: s, Guard: o.Guard, Budget: o.Budget, Logger: o.Logger, Clients: o.Clients, Audit: o.Audit}
 	origins := wire.NewCORS(o.CORS)
 	keys := keysapi.New(s, g, keysapi.Options{
-		Bodies:    &wire.Allowance{Limit: min(bodyBudget, memory.ProcessMemoryLimit().Bodies())},
+		Bodies:    &wire.Allowance{Limit: min(bodyBudget, host.ProcessMemoryLimit().Bodies())},
 		BodyBytes: o.Limits.BodyBytes, KeyBytes: o.Limits.HeaderBytes,
 		CORS: origins, TrustedProxies: cmp.Or(o.Self, &Self{}).TrustedProxies,
 		Past: o.Past, Now: o.Now, Clock: o.Clock, Observer: o.Observer, Slow: o.Slow, Tracer: o.Tracer,

@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/host"
 	"pando/internal/host/fsys"
-	"pando/internal/host/memory"
 	"pando/raft/recovery"
 	"pando/raft/voters"
 	"pando/raft/wal"
@@ -97,7 +97,7 @@ type Config struct {
 	segmentSize int64          // of the log in bytes; 0 but in tests
 	keepEntries uint64         // in place of the constant; 0 but in tests
 	keepPinned  int            // in place of maxPinned; 0 but in tests
-	logMemory   int            // in place of memory.MemoryLimit.Log; 0 but in tests
+	logMemory   int            // in place of host.MemoryLimit.Log; 0 but in tests
 	largeAppend int            // in place of the constant; 0 but in tests
 	retry       time.Duration  // between attempts to find room on a full disk; 0 but in tests
 	env         environment    // nil but in the simulation
@@ -105,7 +105,7 @@ type Config struct {
 }
 
 // memory is what the process's memory limit allows the log, in bytes. It lowers the bounds below.
-func (c *Config) memory() int { return cmp.Or(c.logMemory, memory.ProcessMemoryLimit().Log()) }
+func (c *Config) memory() int { return cmp.Or(c.logMemory, host.ProcessMemoryLimit().Log()) }
 
 func (c *Config) fired(rule string) {
 	if c.tally != nil {

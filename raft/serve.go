@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/host/cpu"
+	"pando/internal/host"
 )
 
 // timers run out on the loop's own goroutine.
@@ -28,7 +28,7 @@ func (l *loop) share() {
 	l.timers.campaign = stoppedTimer()
 	l.failover.timer = l.timers.campaign
 	l.timers.batch = stoppedTimer()
-	l.groupCommit.timer, l.groupCommit.saturated = l.timers.batch, new(cpu.CPUMeter).Saturated
+	l.groupCommit.timer, l.groupCommit.saturated = l.timers.batch, new(host.CPUMeter).Saturated
 	l.timers.question = stoppedTimer()
 	l.reads.pace.timer = l.timers.question
 	l.runner.shared = true

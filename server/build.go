@@ -32,7 +32,6 @@ import (
 	"pando/internal/cluster/takeover"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
-	"pando/internal/host/memory"
 	"pando/internal/logging"
 	"pando/internal/member"
 	"pando/internal/member/changes"
@@ -145,12 +144,12 @@ func (p *parts) prepare() error {
 		DataDir: cfg.DataDir, Forget: cfg.ForceNewCluster, Logger: p.log,
 		Damage: func() error { return p.member.Database().Damage() },
 	})
-	eventBytes := cmp.Or(cfg.Limits.EventBytes, memory.ProcessMemoryLimit().Events())
+	eventBytes := cmp.Or(cfg.Limits.EventBytes, host.ProcessMemoryLimit().Events())
 	p.clock = clock.New(p.life)
 	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: p.clock.Now})
 	p.member = member.New(p.life, member.Options{
 		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log,
-		Quota:     quota.New(tree, cfg.Limits.QuotaV2, memory.ProcessMemoryLimit(), p.log),
+		Quota:     quota.New(tree, cfg.Limits.QuotaV2, host.ProcessMemoryLimit(), p.log),
 		Metrics:   metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return p.status.State() }), // for scrapes
 		Connected: func(id uint64) bool { return p.links.Active(id) },
 	})

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/host/fsys"
-	"pando/internal/host/memory"
 	"pando/internal/member/machine"
 	"pando/internal/v3db"
 	"pando/raft"
@@ -48,7 +48,7 @@ func (r *replay) begin() recovery.Trial {
 	if r.machine != nil {
 		_ = r.machine.Database().Close() // its file is gone already
 	}
-	r.store = store.New(store.Options{HistorySize: historySize, HistoryBytes: memory.ProcessMemoryLimit().Events()})
+	r.store = store.New(store.Options{HistorySize: historySize, HistoryBytes: host.ProcessMemoryLimit().Events()})
 	r.machine = machine.New(machine.Options{
 		Store: r.store, Database: r.database(), Logger: zap.NewNop(), V2ByDefault: r.toBeServed,
 		V3: v3db.Options{Store: r.store, Logger: zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic))},

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 
 	"pando/config"
+	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/host/durable"
 	"pando/internal/host/fsys"
-	"pando/internal/host/memory"
 	"pando/internal/v3db"
 	"pando/raft/recovery"
 	"pando/raft/wal"
@@ -140,7 +140,7 @@ func (r *Restore) about(err error) error {
 
 // restore is Run for a regular, unpacked file.
 func (r *Restore) restore(file string) error {
-	s := store.New(store.Options{HistorySize: historySize, HistoryBytes: memory.ProcessMemoryLimit().Events()})
+	s := store.New(store.Options{HistorySize: historySize, HistoryBytes: host.ProcessMemoryLimit().Events()})
 	found, err := r.read(file, s)
 	if err != nil {
 		return r.about(err)

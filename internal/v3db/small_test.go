@@ -3,7 +3,7 @@ package v3db
 import (
 	"testing"
 
-	"pando/internal/host/memory"
+	"pando/internal/host"
 )
 
 func TestTheScarcestResourceDecidesWhatIsSmall(t *testing.T) {
@@ -14,7 +14,7 @@ func TestTheScarcestResourceDecidesWhatIsSmall(t *testing.T) {
 		"small disk":    {2048, 56, 9000, 3},
 		"little memory": {2048, 9000, 32, 1},
 	} {
-		got := smallSize(mib.quota<<20, mib.free<<20, memory.MemoryLimit(mib.memory<<20))
+		got := smallSize(mib.quota<<20, mib.free<<20, host.MemoryLimit(mib.memory<<20))
 		if got != mib.want<<20 {
 			t.Errorf("%s: %d bytes, want %d MiB", name, got, mib.want)
 		}

@@ -10,8 +10,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.uber.org/zap"
 
+	"pando/internal/host"
 	"pando/internal/host/diskspace"
-	"pando/internal/host/memory"
 	"pando/internal/logging"
 )
 
@@ -116,12 +116,12 @@ func (p *Space) shortage(need cost) string {
 
 // Small reports whether the database is so small that a compaction would save nothing of value.
 func (p *Space) Small() bool {
-	return p.file.Size() < smallSize(p.quota, diskspace.Free(p.file.path), memory.ProcessMemoryLimit())
+	return p.file.Size() < smallSize(p.quota, diskspace.Free(p.file.path), host.ProcessMemoryLimit())
 }
 
 // smallSize is the size up to which a database takes little of its quota, the free disk and the
 // memory. The memory's part is lower, because the index of short keys is larger than their records.
-func smallSize(quota, free int64, limit memory.MemoryLimit) int64 {
+func smallSize(quota, free int64, limit host.MemoryLimit) int64 {
 	size := min(32<<20, (free-diskspace.LeftByPuts)/8, int64(limit)/32)
 	if quota > 0 {
 		return min(size, quota/8)

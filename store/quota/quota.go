@@ -20,7 +20,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/host/memory"
+	"pando/internal/host"
 	"pando/internal/logging"
 	"pando/store"
 	"pando/tree"
@@ -39,7 +39,7 @@ type Quota struct {
 	limit int64
 	// brink is the weight from which on even a first TTL counts as growth.
 	brink int64
-	users int64 // see memory.MemoryLimit.Users
+	users int64 // see host.MemoryLimit.Users
 	log   *zap.Logger
 
 	inFlight atomic.Int64
@@ -52,7 +52,7 @@ type Quota struct {
 }
 
 // New returns a quota of so many bytes. With 0 it follows the memory limit, and with less there is none.
-func New(s *store.Store, bytes int64, l memory.MemoryLimit, log *zap.Logger) *Quota {
+func New(s *store.Store, bytes int64, l host.MemoryLimit, log *zap.Logger) *Quota {
 	if bytes < 0 {
 		return nil
 	}

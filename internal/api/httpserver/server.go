@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/memory"
+	"pando/internal/host"
 	"pando/internal/network/httpconn"
 	"pando/internal/network/socket"
 	"pando/internal/wait"
@@ -103,7 +103,7 @@ func New(h http.Handler, o Options) *Server {
 		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
 	}
 	s.instant, _ = h.(httpconn.InstantHandler)
-	s.longBodies = make(chan struct{}, min(memory.ProcessMemoryLimit().Bodies()/(8*maxBody), math.MaxInt32)) // with copies and answer
+	s.longBodies = make(chan struct{}, min(host.ProcessMemoryLimit().Bodies()/(8*maxBody), math.MaxInt32)) // with copies and answer
 	if s.options.Held == nil {
 		s.options.Held = func() {}
 	}

@@ -1,8 +1,9 @@
-// Package memory divides the process's memory limit among everything that v2 clients can make grow.
-// The parts leave room for the runtime and for garbage. All sizes are in bytes.
-package memory
+package host
 
 import "runtime/debug"
+
+// This file divides the process's memory limit among everything that v2 clients can make grow.
+// The parts leave room for the runtime and for garbage. All sizes are in bytes.
 
 // MemoryLimit is what the garbage collector keeps the process below.
 type MemoryLimit int64

@@ -1,5 +1,4 @@
-// Package cpu tells whether the machine's processors have time to spare.
-package cpu
+package host
 
 import (
 	"time"
