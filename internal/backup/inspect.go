@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 
-	"pando/internal/backup/scratch"
 	"pando/internal/host/datadir"
 	"pando/internal/host/fsys"
 	"pando/internal/v3db"
@@ -87,7 +86,7 @@ func InspectFile(name string, r io.Reader, size int64, v Visitor) (*Contents, er
 	if err != nil || c.V3Bytes == 0 {
 		return c, err
 	}
-	return c, scratch.WithScratch(filepath.Dir(name), func(dir string) error {
+	return c, WithScratch(filepath.Dir(name), func(dir string) error {
 		database := filepath.Join(dir, datadir.Database)
 		if err := snapshot.ExtractDatabase(fsys.OS, name, database); err != nil {
 			return err
@@ -110,7 +109,7 @@ func InspectNamed(name string, v Visitor) (c *Contents, err error) {
 
 // Inspect describes the state that the member has on disk.
 func (d Directory) Inspect(v Visitor) (c *Contents, err error) {
-	err = scratch.WithScratch(d.DataDir, func(dir string) error {
+	err = WithScratch(d.DataDir, func(dir string) error {
 		r := replay{from: d, scratch: dir}
 		at, err := r.load()
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/backup/scratch"
 	"pando/internal/host/datadir"
 	"pando/internal/v3db"
 	"pando/store"
@@ -74,7 +73,7 @@ func readKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key,
 }
 
 func visitDatabase(file string, found source, visit func(key, value string, leased bool)) error {
-	return scratch.WithScratch(filepath.Dir(file), func(dir string) error {
+	return WithScratch(filepath.Dir(file), func(dir string) error {
 		database := filepath.Join(dir, datadir.Database)
 		if err := found.database(database); err != nil {
 			return err

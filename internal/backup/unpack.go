@@ -11,8 +11,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-
-	"pando/internal/backup/scratch"
 )
 
 // standardInput is the name that stands for it.
@@ -116,7 +114,7 @@ func withPlainFile(name string, use func(file string) error) error {
 	if !isStream(name) {
 		return use(name)
 	}
-	return scratch.WithScratch(filepath.Dir(name), func(dir string) error {
+	return WithScratch(filepath.Dir(name), func(dir string) error {
 		return withCopy(dir, func(to io.Writer) error { return unpack(to, name) }, use)
 	})
 }

@@ -10,7 +10,6 @@ import (
 
 	backups "pando/internal/backup"
 	"pando/internal/backup/offsite"
-	"pando/internal/backup/scratch"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
@@ -68,7 +67,7 @@ func bucketFailure(bucket *offsite.Bucket, err error) error {
 // WithState replays a bucket's state in a temporary directory, which lasts until use returns.
 func WithState(ctx context.Context, con *console.Console, bucket *offsite.Bucket, at time.Time,
 	use func(*offsite.State) error) error {
-	return scratch.WithScratch(".", func(dir string) error {
+	return backups.WithScratch(".", func(dir string) error {
 		state, err := bucket.Fetch(ctx, at, dir)
 		if err != nil {
 			return bucketFailure(bucket, err)

@@ -1,5 +1,4 @@
-// Package scratch finds a place for the working copies of commands.
-package scratch
+package backup
 
 import (
 	"fmt"
