@@ -17,7 +17,7 @@ import (
 	"pando/internal/host/datadir"
 	"pando/internal/v3db/dbfile"
 	"pando/snapshot"
-	"pando/snapshot/boltfile/boltpage"
+	"pando/snapshot/boltfile"
 )
 
 // unusable is the error for a file that is damaged, is missing, or does not fit the log.
@@ -73,7 +73,7 @@ func IndexOf(file string) (index uint64, err error) {
 		if IgnoreChecksum(err) != nil {
 			return err
 		}
-		if err := boltpage.CheckFreeList(dbfile.Mapped(tx), used, uint64(tx.ID())); err != nil {
+		if err := boltfile.CheckFreeList(dbfile.Mapped(tx), used, uint64(tx.ID())); err != nil {
 			return damaged(file, err)
 		}
 		if at := storedValue(tx, schema.Meta, schema.MetaConsistentIndexKeyName); len(at) == 8 {

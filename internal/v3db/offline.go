@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/proto"
 
-	"pando/snapshot/boltfile/seal"
+	"pando/snapshot/boltfile"
 )
 
 // Summary describes a database that no server has open.
@@ -163,7 +163,7 @@ func transactFile(file string, write bool, do func(*bolt.Tx) error) error {
 		}
 		defer db.Close() // Update has synced
 		if write {
-			return db.Update(func(tx *bolt.Tx) error { return cmp.Or(do(tx), seal.Compute(tx).Write(tx)) })
+			return db.Update(func(tx *bolt.Tx) error { return cmp.Or(do(tx), boltfile.ComputeSeal(tx).Write(tx)) })
 		}
 		return db.View(do)
 	})

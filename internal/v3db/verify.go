@@ -14,8 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/v3db/dbfile"
-	"pando/snapshot/boltfile/boltpage"
-	"pando/snapshot/boltfile/seal"
+	"pando/snapshot/boltfile"
 )
 
 var (
@@ -39,7 +38,7 @@ func verifyPages(file string, tx *bolt.Tx, pace func(bytes int) error) (used []b
 		return found.add(bucket, key, value)
 	}
 	err = withDamage(file, func() (err error) {
-		used, err = boltpage.Check(dbfile.Mapped(tx), tx.DB().Info().PageSize, uint64(tx.Cursor().Bucket().Root()), visit)
+		used, err = boltfile.CheckPages(dbfile.Mapped(tx), tx.DB().Info().PageSize, uint64(tx.Cursor().Bucket().Root()), visit)
 		if err == nil {
 			err = found.conclude(tx)
 		}
@@ -55,12 +54,12 @@ func unpaced(int) error { return nil }
 
 // recordCheck is given each bucket and each record of a database.
 type recordCheck struct {
-	sums     seal.Sums
+	sums     boltfile.Seal
 	revision []byte // of the last record of keys
 }
 
 func (c *recordCheck) add(bucket, key, value []byte) error {
-	c.sums = c.sums.Plus(seal.Of(bucket, key, value))
+	c.sums = c.sums.Plus(boltfile.SealOf(bucket, key, value))
 	if key != nil && !c.readable(bucket, key, value) {
 		return fmt.Errorf("record %.20x of bucket %q cannot be decoded", key, bucket)
 	}
@@ -118,7 +117,7 @@ func (c *recordCheck) conclude(tx *bolt.Tx) error {
 	if keys := tx.Bucket(schema.Key.Name()); keys != nil && tx.Bucket(schema.Meta.Name()) == nil {
 		return errors.New(`bucket "meta" is missing`)
 	}
-	switch want, sealed := seal.Read(tx); {
+	switch want, sealed := boltfile.ReadSeal(tx); {
 	case !sealed || want == c.sums:
 		return nil
 	case want.Rest != c.sums.Rest:

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/host/datadir"
-	"pando/snapshot/boltfile/livecopy"
+	"pando/snapshot/boltfile"
 	"pando/store"
 	"pando/store/share"
 	"pando/test/harness/seeds"
@@ -142,11 +142,11 @@ func TestDamageIsNeverForgotten(t *testing.T) {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	succeeds(t, err)
 	defer file.Close()
-	succeeds(t, livecopy.Copy(file, path+".sound"))
+	succeeds(t, boltfile.CopyLive(file, path+".sound"))
 	_, err = IndexOf(path + ".sound")
 	whole, unread := io.ReadAll(file)
 	_, unwritten := file.WriteAt(bytes.ReplaceAll(whole, []byte("value"), []byte("valud")), 0)
-	succeeds(t, err, unread, unwritten, livecopy.Copy(file, path+".copy"))
+	succeeds(t, err, unread, unwritten, boltfile.CopyLive(file, path+".copy"))
 
 	exercise(t, d, 3)
 	succeeds(t, d.Rewrite(t.Context()))

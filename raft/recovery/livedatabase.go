@@ -12,8 +12,7 @@ import (
 	"pando/internal/host/datadir"
 	"pando/internal/host/fsys"
 	"pando/snapshot"
-	"pando/snapshot/boltfile/boltpage"
-	"pando/snapshot/boltfile/livecopy"
+	"pando/snapshot/boltfile"
 )
 
 // copyDatabases fills cfg.Scratch with the member's database, and with one that came with the newest
@@ -63,7 +62,7 @@ func copyLive(f fsys.FS, from, to string) error {
 			return err
 		}
 	}
-	if err := livecopy.Copy(in, to); err != nil {
+	if err := boltfile.CopyLive(in, to); err != nil {
 		return fmt.Errorf("%s, with the keys of the v3 API: %w. Stop the server, or ask it for a backup: pando backup FILE", from, err)
 	}
 	return nil
@@ -73,7 +72,7 @@ func copyLive(f fsys.FS, from, to string) error {
 // writes only to pages that the last committed one does not use, and commits by changing one of the
 // first two pages. So a copy is whole if those have not changed while it was made.
 func copyBetweenCommits(out io.Writer, in io.ReaderAt) (whole bool, err error) {
-	metaPages := 2 * boltpage.Size(in)
+	metaPages := 2 * boltfile.PageSize(in)
 	before, now := make([]byte, metaPages), make([]byte, metaPages)
 	if _, err := in.ReadAt(before, 0); err != nil && err != io.EOF {
 		return false, err

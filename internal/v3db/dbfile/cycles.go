@@ -6,7 +6,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"pando/snapshot/boltfile/boltpage"
+	"pando/snapshot/boltfile"
 )
 
 const (
@@ -42,7 +42,7 @@ func (g *generation) watchForCycles() {
 }
 
 func (g *generation) endAtCycle(tx *bolt.Tx) error {
-	if boltpage.HasCycle(Mapped(tx), tx.DB().Info().PageSize, uint64(tx.Cursor().Bucket().Root())) {
+	if boltfile.HasCycle(Mapped(tx), tx.DB().Info().PageSize, uint64(tx.Cursor().Bucket().Root())) {
 		g.file.endDamaged("pages point to each other")
 	}
 	return nil

@@ -11,7 +11,7 @@
 // deletion, because its readers would not see it before. So leases have to be read with
 // UnsafeForEach of the BatchTx, or after File.CommitDeletions.
 //
-// Each commit stores checksums of all records: see package seal. Hooks may write only the log position.
+// Each commit stores checksums of all records: see package boltfile. Hooks may write only the log position.
 //
 // A page that cannot be read ends the process with a message, not with a panic.
 //

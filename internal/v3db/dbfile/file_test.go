@@ -20,7 +20,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
 
-	"pando/snapshot/boltfile/seal"
+	"pando/snapshot/boltfile"
 	"pando/test/harness/seeds"
 )
 
@@ -115,8 +115,8 @@ func (g *rig) crash() {
 	defer db.Close()
 	found := map[string]string{}
 	err = db.View(func(tx *bolt.Tx) error {
-		if stored, valid := seal.Read(tx); !valid || stored != seal.Compute(tx) {
-			return fmt.Errorf("the seal is %v (%t), want %v", stored, valid, seal.Compute(tx))
+		if stored, valid := boltfile.ReadSeal(tx); !valid || stored != boltfile.ComputeSeal(tx) {
+			return fmt.Errorf("the seal is %v (%t), want %v", stored, valid, boltfile.ComputeSeal(tx))
 		}
 		return tx.ForEach(func(name []byte, b *bolt.Bucket) error {
 			return b.ForEach(func(k, v []byte) error { found[string(name)+"/"+string(k)] = string(v); return nil })

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/internal/host/fsys"
-	"pando/snapshot/boltfile/seal"
+	"pando/snapshot/boltfile"
 )
 
 // etcd's backend logs a failed commit as fatal, and relies on its logger to end the process. At
@@ -80,7 +80,7 @@ func (r *redo) assess(failure error) error {
 }
 
 // commit repeats the writes, durably.
-func (r *redo) commit(sums seal.Sums) error {
+func (r *redo) commit(sums boltfile.Seal) error {
 	return r.assess(r.db.Update(func(tx *bolt.Tx) error { return cmp.Or(store(tx, r.committing), sums.Write(tx)) }))
 }
 

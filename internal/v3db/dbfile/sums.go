@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
-	"pando/snapshot/boltfile/seal"
+	"pando/snapshot/boltfile"
 )
 
 // ledger follows the checksums of a generation. It goes on from the stored ones, and never from
@@ -18,11 +18,11 @@ import (
 // It counts a write when a user makes it. The hooks write the log position to each generation
 // separately, so that is added at each commit.
 type ledger struct {
-	tx      **bolt.Tx // where the backend keeps its write transaction
-	known   bool      // false in a copy that is not complete
-	running seal.Sums // without the log position
-	sealed  seal.Sums // of the last commit that began
-	before  seal.Sums // of the one before
+	tx      **bolt.Tx     // where the backend keeps its write transaction
+	known   bool          // false in a copy that is not complete
+	running boltfile.Seal // without the log position
+	sealed  boltfile.Seal // of the last commit that began
+	before  boltfile.Seal // of the one before
 }
 
 // hiddenTx finds bbolt's transaction in a backend, which has no call for sequence numbers.
@@ -33,8 +33,8 @@ func hiddenTx(b backend.Backend) **bolt.Tx {
 // begin takes over the seal of a file. One without a seal is taken as it is.
 func (l *ledger) begin(tx *bolt.Tx) error {
 	var valid bool
-	if l.sealed, valid = seal.Read(tx); !valid {
-		l.sealed = seal.Compute(tx)
+	if l.sealed, valid = boltfile.ReadSeal(tx); !valid {
+		l.sealed = boltfile.ComputeSeal(tx)
 	}
 	l.running, l.known = l.sealed.Minus(positionIn(tx)), true
 	return nil
@@ -49,7 +49,7 @@ func (g *generation) inherit(original *generation) {
 	g.write(write{kind: createBucket, bucket: schema.Meta}) // the backend skips a commit without writes
 }
 
-func positionIn(tx *bolt.Tx) seal.Sums {
+func positionIn(tx *bolt.Tx) boltfile.Seal {
 	meta := schema.Meta.Name()
 	return stored(tx, meta, schema.MetaConsistentIndexKeyName).Plus(stored(tx, meta, schema.MetaTermKeyName))
 }
@@ -60,13 +60,13 @@ func (w write) setsPosition() bool {
 }
 
 // stored returns the share of a record, which is zero if there is none.
-func stored(tx *bolt.Tx, bucket, key []byte) seal.Sums {
+func stored(tx *bolt.Tx, bucket, key []byte) boltfile.Seal {
 	if b := tx.Bucket(bucket); b != nil {
 		if found, value := b.Cursor().Seek(key); bytes.Equal(found, key) {
-			return seal.Of(bucket, key, value)
+			return boltfile.SealOf(bucket, key, value)
 		}
 	}
-	return seal.Sums{}
+	return boltfile.Seal{}
 }
 
 // count is called before a write is applied.
@@ -74,14 +74,14 @@ func (g *generation) count(w write) {
 	tx, name, sums := *g.ledger.tx, w.bucket.Name(), &g.ledger.running
 	switch {
 	case w.kind == putLast && w.bucket.ID() == schema.Key.ID(): // a revision is written only once
-		*sums = sums.Plus(seal.Of(name, w.key, w.value))
+		*sums = sums.Plus(boltfile.SealOf(name, w.key, w.value))
 	case w.kind == createBucket:
 		if tx.Bucket(name) == nil {
-			*sums = sums.Plus(seal.Of(name, nil, nil))
+			*sums = sums.Plus(boltfile.SealOf(name, nil, nil))
 		}
 	case w.kind == deleteBucket:
 		if b := tx.Bucket(name); b != nil {
-			*sums = sums.Minus(seal.Of(name, nil, nil))
+			*sums = sums.Minus(boltfile.SealOf(name, nil, nil))
 			_ = b.ForEach(func(key, _ []byte) error { // it fails only if this does
 				g.count(write{deleteKey, w.bucket, key, nil})
 				return nil
@@ -92,7 +92,7 @@ func (g *generation) count(w write) {
 			*sums = sums.Minus(stored(tx, name, w.key))
 		}
 		if w.kind != deleteKey {
-			*sums = sums.Plus(seal.Of(name, w.key, w.value))
+			*sums = sums.Plus(boltfile.SealOf(name, w.key, w.value))
 		}
 	}
 }

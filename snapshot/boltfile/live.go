@@ -1,4 +1,4 @@
-package boltpage
+package boltfile
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ const readAttempts = 200
 // only to pages that the last committed one does not use, and commits by changing one of the two meta
 // pages. So read has seen one state if those have not changed; otherwise it may have seen anything.
 func BetweenCommits(file io.ReaderAt, read func(*Tree) error) error {
-	pageSize := Size(file)
+	pageSize := PageSize(file)
 	for range readAttempts {
 		before, err := readMetas(file, pageSize)
 		if err != nil {

@@ -1,4 +1,4 @@
-package boltpage
+package boltfile
 
 // HasCycle reports whether a page below a root page leads back to itself. bbolt would follow it until
 // memory runs out. Other damage is skipped, and of pages with records only the header is read.

@@ -1,4 +1,4 @@
-package boltpage
+package boltfile
 
 import (
 	"bytes"
@@ -11,9 +11,9 @@ import (
 // Visit gets each record, from the last to the first, and each bucket with a nil key.
 type Visit func(bucket, key, value []byte) error
 
-// Check verifies that the pages below a root page form a sorted tree of buckets, with none inside
+// CheckPages verifies that the pages below a root page form a sorted tree of buckets, with none inside
 // another. data is the used part of a file. It returns, by page ID, which pages are in the tree.
-func Check(data []byte, pageSize int, root uint64, visit Visit) (used []bool, err error) {
+func CheckPages(data []byte, pageSize int, root uint64, visit Visit) (used []bool, err error) {
 	defer catchDamage(&err)
 	p := pageTree{data: data, pageSize: uint64(pageSize), used: make([]bool, len(data)/pageSize), visit: visit}
 	return p.used, p.check(root, nil, nil, 0)

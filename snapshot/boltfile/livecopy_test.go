@@ -1,4 +1,4 @@
-package livecopy
+package boltfile
 
 import (
 	"bytes"
@@ -117,7 +117,7 @@ func (w *writer) digest(db *bolt.DB) uint32 {
 // copyIsAState copies the file, and wants a state that the writer has committed.
 func (w *writer) copyIsAState() {
 	to := filepath.Join(w.TempDir(), "copy")
-	w.must(Copy(w, to))
+	w.must(CopyLive(w, to))
 	db, err := bolt.Open(to, 0o600, nil)
 	w.must(err)
 	defer db.Close()
@@ -165,7 +165,7 @@ func TestCopyGivesUp(t *testing.T) {
 		w := newWriter(t)
 		w.onRead = func() {}
 		w.compaction()[0]()
-		if err := Copy(w, filepath.Join(t.TempDir(), "copy")); !errors.Is(err, ErrBusy) {
+		if err := CopyLive(w, filepath.Join(t.TempDir(), "copy")); !errors.Is(err, ErrBusy) {
 			t.Errorf("beside a compaction that never ends: %v", err)
 		}
 	})

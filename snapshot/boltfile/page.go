@@ -1,4 +1,4 @@
-// Package boltpage reads the pages of a bbolt file where bbolt cannot be asked: in a file that may be
+// Package boltfile reads the pages of a bbolt file where bbolt cannot be asked: in a file that may be
 // damaged, and in one that another process has locked. No other package knows their layout, which is,
 // with sizes in bytes:
 //
@@ -18,7 +18,7 @@
 //	check.go  finding damage at which bbolt would end the process
 //	cycle.go  finding pages that point to each other, quickly
 //	live.go   reading beside a process that commits
-package boltpage
+package boltfile
 
 import (
 	"encoding/binary"
@@ -55,9 +55,9 @@ func (m *meta) valid() bool {
 	return sum.Sum64() == native.Uint64(m[56:]) && m.pageSize() >= minPageSize && m.pageSize() <= maxPageSize
 }
 
-// Size is the size of a file's pages, which is that of the machine that made it. If both meta pages
+// PageSize is the size of a file's pages, which is that of the machine that made it. If both meta pages
 // are damaged, it is that of this machine.
-func Size(file io.ReaderAt) int64 {
+func PageSize(file io.ReaderAt) int64 {
 	for at := int64(0); at <= maxPageSize; at = max(2*at, minPageSize) {
 		var m meta
 		if _, err := file.ReadAt(m[:], at+headerSize); err == nil && m.valid() {

@@ -1,12 +1,4 @@
-// Package livecopy copies the v3 database of a server that goes on writing to it, Pando or etcd.
-//
-// The server holds bbolt's lock, so no transaction can be opened beside it, and pages are only sure to
-// stay as they are until the next commit. A large file cannot be read in that time, but most of it is
-// the bucket of revisions, whose records never change: new ones are appended, and only a compaction
-// removes any. So the revisions are copied in pieces, each between two commits, and the last piece
-// together with all other buckets. The copy is the database as of that last moment, provided that no
-// compaction has run meanwhile.
-package livecopy
+package boltfile
 
 import (
 	"bytes"
@@ -17,13 +9,16 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
-
-	"pando/snapshot/boltfile/boltpage"
-	"pando/snapshot/boltfile/seal"
 )
 
-// ErrBusy means that commits or compactions have spoiled every attempt.
-var ErrBusy = boltpage.ErrBusy
+// This file copies the v3 database of a server that goes on writing to it, Pando or etcd.
+//
+// The server holds bbolt's lock, so no transaction can be opened beside it, and pages are only sure to
+// stay as they are until the next commit. A large file cannot be read in that time, but most of it is
+// the bucket of revisions, whose records never change: new ones are appended, and only a compaction
+// removes any. So the revisions are copied in pieces, each between two commits, and the last piece
+// together with all other buckets. The copy is the database as of that last moment, provided that no
+// compaction has run meanwhile.
 
 var errCompaction = errors.New("a compaction is running")
 
@@ -35,8 +30,8 @@ const (
 	compactionPause = 500 * time.Millisecond
 )
 
-// Copy makes the file to, or replaces it. It is not durable.
-func Copy(from io.ReaderAt, to string) error {
+// CopyLive makes the file to, or replaces it. It is not durable.
+func CopyLive(from io.ReaderAt, to string) error {
 	for range copyAttempts {
 		if err := copyOnce(from, to); !errors.Is(err, errCompaction) {
 			return err
@@ -58,7 +53,7 @@ func copyOnce(from io.ReaderAt, to string) (err error) {
 	var after, compacted []byte
 	for first := true; ; first = false {
 		var p piece
-		if err := boltpage.BetweenCommits(from, func(t *boltpage.Tree) error { return p.read(t, after) }); err != nil {
+		if err := BetweenCommits(from, func(t *Tree) error { return p.read(t, after) }); err != nil {
 			return err
 		}
 		if !bytes.Equal(p.scheduled, p.finished) || !first && !bytes.Equal(p.finished, compacted) {
@@ -76,7 +71,7 @@ type piece struct {
 	scheduled, finished []byte // the revisions of the latest compaction, and of the latest that has ended
 	records             []record
 	last                bool // it has the last revision, and all other buckets
-	sums                seal.Sums
+	sums                Seal
 	sealed              bool // it is the last, and sums are those of the whole database
 }
 
@@ -84,7 +79,7 @@ type piece struct {
 type record struct{ bucket, key, value []byte }
 
 // read replaces p by the revisions that follow a key.
-func (p *piece) read(t *boltpage.Tree, after []byte) error {
+func (p *piece) read(t *Tree, after []byte) error {
 	*p = piece{last: true}
 	buckets, err := t.Buckets()
 	if err != nil {
@@ -108,8 +103,8 @@ func (p *piece) read(t *boltpage.Tree, after []byte) error {
 	if err != nil || !p.last {
 		return err
 	}
-	p.sums, p.sealed = seal.Parse(t.Transaction,
-		boltpage.Sequence(buckets[schema.Meta.String()]), boltpage.Sequence(buckets[schema.Key.String()]))
+	p.sums, p.sealed = ParseSeal(t.Transaction,
+		Sequence(buckets[schema.Meta.String()]), Sequence(buckets[schema.Key.String()]))
 	for name, bucket := range buckets {
 		id := []byte(name)
 		p.records = append(p.records, record{bucket: id})
