@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/network/responder"
+	"pando/internal/network/admission"
 )
 
 // maxAsked bounds the body of a question between members, and of its answer, in bytes.
@@ -111,7 +111,7 @@ func (t *Transport) ask(ctx context.Context, client *http.Transport, to uint64, 
 		return 0, nil, err
 	}
 	defer resp.Body.Close()
-	foreign := responder.Check(t.cfg.ClusterID, resp)
+	foreign := admission.CheckResponder(t.cfg.ClusterID, resp)
 	if foreign != nil && !t.lacksRoute(to, resp) {
 		return 0, nil, foreign
 	}

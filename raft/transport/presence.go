@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"pando/internal/network/responder"
+	"pando/internal/network/admission"
 	"pando/internal/wait"
 )
 
@@ -209,7 +209,7 @@ func (t *Transport) present(ctx context.Context, id uint64, base string) (held b
 	late := time.AfterFunc(t.cfg.DialTimeout+wait.Stretch(presenceAnswer, t.cfg.Election), cancel)
 	answer, err := t.roundTrip(t.client, request)
 	late.Stop()
-	foreign, _ := errors.AsType[*responder.Foreign](err)
+	foreign, _ := errors.AsType[*admission.ForeignResponder](err)
 	if foreign != nil && foreign.Status == http.StatusNotFound { // etcd has no such path
 		t.answeredAs(id, false, base)
 	}

@@ -10,14 +10,14 @@ import (
 	"net/http/httptrace"
 
 	"pando/internal/logging"
-	"pando/internal/network/responder"
+	"pando/internal/network/admission"
 )
 
 // maxRefusal is how many bytes of a member's refusal are read.
 const maxRefusal = 1 << 10
 
 // roundTrip sends a request to a peer URL. If the response comes from no member of this cluster, the
-// error is a *responder.Foreign. The connection is closed then, because the URL may lead to the member
+// error is a *admission.ForeignResponder. The connection is closed then, because the URL may lead to the member
 // again while the stranger keeps the connections that it has.
 func (t *Transport) roundTrip(client *http.Transport, r *http.Request) (*http.Response, error) {
 	var conn net.Conn
@@ -26,7 +26,7 @@ func (t *Transport) roundTrip(client *http.Transport, r *http.Request) (*http.Re
 	if err != nil {
 		return nil, err
 	}
-	if err := responder.Check(t.cfg.ClusterID, resp); err != nil {
+	if err := admission.CheckResponder(t.cfg.ClusterID, resp); err != nil {
 		conn.Close()
 		resp.Body.Close()
 		return nil, err
@@ -69,7 +69,7 @@ func (s screen) RoundTrip(r *http.Request) (*http.Response, error) {
 // logForeign reports the foreign response in err, once a minute for each URL and status. A peer's
 // streams are dialled until they are up, so their client meets every stranger.
 func (t *Transport) logForeign(err error) {
-	foreign, ok := errors.AsType[*responder.Foreign](err)
+	foreign, ok := errors.AsType[*admission.ForeignResponder](err)
 	if !ok || foreign.Status == http.StatusServiceUnavailable { // every start and stop of a member causes that status
 		return
 	}

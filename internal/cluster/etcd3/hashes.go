@@ -12,8 +12,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/network/admission"
 	"pando/internal/network/peer"
-	"pando/internal/network/responder"
 	"pando/internal/v3db"
 	"pando/internal/wait"
 	"pando/store"
@@ -149,7 +149,7 @@ func (e *Etcd3) hashesAt(ctx context.Context, etcds []store.Member, own v3db.Key
 			var got hashAnswer
 			a, err := e.o.Client.Send(ctx, peer.Request{Method: http.MethodGet, Path: hashPath, Body: question}, m.PeerURLs...)
 			if err == nil && a.StatusCode == http.StatusOK {
-				err = responder.Check(e.o.Member.ClusterID(), a.Response)
+				err = admission.CheckResponder(e.o.Member.ClusterID(), a.Response)
 			}
 			if err == nil && a.Decode(&got) == nil {
 				return &got

@@ -15,8 +15,8 @@ import (
 
 	"pando/config"
 	"pando/internal/member/outcome"
+	"pando/internal/network/admission"
 	"pando/internal/network/peer"
-	"pando/internal/network/responder"
 	"pando/internal/wait"
 	"pando/store/compat"
 )
@@ -159,7 +159,7 @@ func (e *Etcd3) AskToPromote(ctx context.Context, leader, learner uint64, token 
 		return err
 	}
 	if a.StatusCode == http.StatusOK {
-		return responder.Check(e.o.Member.ClusterID(), a.Response)
+		return admission.CheckResponder(e.o.Member.ClusterID(), a.Response)
 	}
 	for kind, refusal := range promotionRefusals {
 		if strings.Contains(string(a.Text), refusal.Message) {

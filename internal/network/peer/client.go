@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/network/responder"
+	"pando/internal/network/admission"
 	"pando/internal/wait"
 )
 
@@ -41,7 +41,7 @@ func (c Client) Members(ctx context.Context, url string) (Reply, error) {
 	if err != nil {
 		return r, err
 	}
-	r.Cluster = responder.ClusterOf(resp.Response)
+	r.Cluster = admission.ClusterOf(resp.Response)
 	if r.Cluster == 0 {
 		return r, fmt.Errorf("%s/members names no cluster", url)
 	}
@@ -55,7 +55,7 @@ func (c Client) CheckPort(ctx context.Context, cluster uint64, url string) error
 	if err != nil {
 		return err
 	}
-	return responder.Check(cluster, resp.Response)
+	return admission.CheckResponder(cluster, resp.Response)
 }
 
 // Greet sends a greeting. If the port answers something else, it falls back on Members.

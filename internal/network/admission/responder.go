@@ -1,9 +1,4 @@
-// Package responder decides whether a response comes from a member of this cluster. Any server may have a
-// member's address, so a member asks this package before it acts on what a peer URL has said.
-//
-// etcd and every release of Pando name their cluster in the responses to raft's requests, to a peer.Route
-// and to /members. The check guards against accidents. Only peer TLS guards against a forger.
-package responder
+package admission
 
 import (
 	"fmt"
@@ -11,14 +6,20 @@ import (
 	"strconv"
 )
 
-// Check returns a *Foreign unless a member of the cluster has sent the response. cluster must not be 0.
-func Check(cluster uint64, resp *http.Response) error {
+// This file decides whether a response comes from a member of this cluster. Any server may have a
+// member's address, so a member asks this package before it acts on what a peer URL has said.
+//
+// etcd and every release of Pando name their cluster in the responses to raft's requests, to a peer.Route
+// and to /members. The check guards against accidents. Only peer TLS guards against a forger.
+
+// CheckResponder returns a *Foreign unless a member of the cluster has sent the response. cluster must not be 0.
+func CheckResponder(cluster uint64, resp *http.Response) error {
 	named := ClusterOf(resp)
 	if named == cluster {
 		return nil
 	}
 	asked := resp.Request.URL
-	return &Foreign{URL: asked.Scheme + "://" + asked.Host, Status: resp.StatusCode, Cluster: named}
+	return &ForeignResponder{URL: asked.Scheme + "://" + asked.Host, Status: resp.StatusCode, Cluster: named}
 }
 
 // ClusterOf returns the cluster that a response names, or 0. A server that mirrors the request's headers
@@ -34,15 +35,15 @@ func ClusterOf(resp *http.Response) uint64 {
 	return id
 }
 
-// Foreign is the error for a response that does not name this cluster.
-type Foreign struct {
+// ForeignResponder is the error for a response that does not name this cluster.
+type ForeignResponder struct {
 	URL     string // the scheme and the address that were asked
 	Status  int
 	Cluster uint64 // the other cluster that the response names, or 0
 }
 
 // Error names the address, the status and the likely cause.
-func (f *Foreign) Error() string {
+func (f *ForeignResponder) Error() string {
 	seen := fmt.Sprintf("%s responds with status %d", f.URL, f.Status)
 	switch {
 	case f.Cluster != 0:
@@ -58,6 +59,6 @@ func (f *Foreign) Error() string {
 }
 
 // FromGateway reports whether the status is how a reverse proxy says that its server is down.
-func (f *Foreign) FromGateway() bool {
+func (f *ForeignResponder) FromGateway() bool {
 	return f.Status >= http.StatusBadGateway && f.Status <= http.StatusGatewayTimeout
 }
