@@ -14,8 +14,8 @@ import (
 	"golang.org/x/term"
 
 	"pando/internal/cli/bench"
+	"pando/internal/cli/console"
 	"pando/internal/cli/localmember"
-	"pando/internal/cli/output"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/security/ca"
 )
@@ -44,7 +44,7 @@ func runBench(p *program, args []string) int {
 		return p.fail("bench", 1, err)
 	}
 	write := result.WriteText
-	if options.JSON || p.format == output.JSON {
+	if options.JSON || p.format == console.JSON {
 		write = result.WriteJSON
 	}
 	if err := write(p.out); err != nil {

@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"pando/internal/cli/output"
+	"pando/internal/cli/console"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/fsys"
 	"pando/internal/security/auth"
@@ -137,7 +137,7 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 
 // deliver prints the files, or writes them durably.
 func (r *certRequest) deliver(p *program, c enroll.Certificate, key []byte) error {
-	report := output.Object{"name": c.Name, "allow": output.List(c.Allow), "expires": c.Expires}
+	report := console.Object{"name": c.Name, "allow": console.JSONList(c.Allow), "expires": c.Expires}
 	if c.AllowRead != nil {
 		report["allowRead"] = c.AllowRead
 	}
@@ -226,7 +226,7 @@ func listHolders(p *program, m *enroll.Local) error {
 	if err != nil {
 		return err
 	}
-	return p.format.Print(p.out, output.List(all), func() error {
+	return p.format.Print(p.out, console.JSONList(all), func() error {
 		table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
 		for _, h := range all {
 			state := "expires " + h.Expires.Format(time.RFC3339)

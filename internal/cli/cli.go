@@ -17,8 +17,8 @@ import (
 
 	"pando/config"
 	"pando/internal/cli/clientcmd"
+	"pando/internal/cli/console"
 	"pando/internal/cli/etcdctl3"
-	"pando/internal/cli/output"
 	"pando/internal/network/endpoint"
 )
 
@@ -26,7 +26,7 @@ import (
 type program struct {
 	out, errOut io.Writer
 	name        string // as it was called
-	format      output.Format
+	format      console.Format
 }
 
 // command is a row of the table of sub-commands.
@@ -111,8 +111,8 @@ func isProgram(word string) bool {
 
 // runClient leaves a command line to package clientcmd, which prints the version only as text.
 func (p *program) runClient(args []string) int {
-	p.format, _ = output.Cut(args)
-	if p.format == output.JSON && clientcmd.AsksVersion(args) {
+	p.format, _ = console.CutFormat(args)
+	if p.format == console.JSON && clientcmd.AsksVersion(args) {
 		return runVersion(p, nil)
 	}
 	return clientcmd.Main(p.name, args)
@@ -120,7 +120,7 @@ func (p *program) runClient(args []string) int {
 
 // dispatch runs a command of the table, or else the server.
 func (p *program) dispatch(args []string) int {
-	format, rest := output.Cut(args)
+	format, rest := console.CutFormat(args)
 	rest = commandFirst(rest)
 	if len(rest) > 0 {
 		if c := find(rest[0]); c != nil && c.data {
@@ -149,7 +149,7 @@ func (p *program) calledEtcd() bool { return strings.HasPrefix(filepath.Base(p.n
 
 // fail prints why a command has failed, and returns the exit code.
 func (p *program) fail(command string, code int, err error) int {
-	failed := output.Failure{Error: config.Redacted(err.Error()), UnknownOutcome: errors.Is(err, endpoint.ErrInDoubt)}
+	failed := console.Failure{Error: config.Redacted(err.Error()), UnknownOutcome: errors.Is(err, endpoint.ErrInDoubt)}
 	if code == badFlag {
 		failed.Advice = []string{"See 'pando " + command + " --help'."}
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"pando/internal/cli/console"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 )
 
@@ -17,7 +17,7 @@ import (
 // does under an alias that includes --endpoints. It handles no other command line, and never starts
 // a server.
 func (p *program) afterClientFlags(args []string) (code int, handled bool) {
-	format, words := output.Cut(args) // both tables have this flag
+	format, words := console.CutFormat(args) // both tables have this flag
 	global := session.GlobalFlags()
 	if global.Parse(words) != nil || global.NFlag() == 0 {
 		return 0, false

@@ -17,9 +17,9 @@ import (
 
 	"pando/config"
 	"pando/config/flaghelp"
+	"pando/internal/cli/console"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/localmember"
-	"pando/internal/cli/output"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/network/endpoint"
 	"pando/internal/network/peer"
@@ -171,7 +171,7 @@ func runEnv(p *program, args []string) int {
 		if _, err := os.Stat(key); err != nil {
 			return err
 		}
-		variables := output.Object{}
+		variables := console.Object{}
 		var lines []string
 		for _, v := range [][2]string{
 			{"ENDPOINTS", m.Endpoint},

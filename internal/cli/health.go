@@ -14,8 +14,8 @@ import (
 
 	"pando/config"
 	"pando/internal/cli/clientcmd"
+	"pando/internal/cli/console"
 	"pando/internal/cli/localmember"
-	"pando/internal/cli/output"
 	"pando/internal/network/endpoint"
 	"pando/server"
 )
@@ -63,13 +63,13 @@ func runHealth(p *program, args []string) int {
 	defer cancel()
 	answer, err := askHealth(ctx, cfg)
 	if err != nil {
-		_ = p.format.Print(p.out, output.Health([]string{err.Error()}), func() error {
+		_ = p.format.Print(p.out, console.HealthObject([]string{err.Error()}), func() error {
 			fmt.Fprintln(p.errOut, "not healthy:", err)
 			return nil
 		})
 		return 1
 	}
-	_ = p.format.Println(p.out, output.Health(nil), answer) // the exit code is about the server alone
+	_ = p.format.Println(p.out, console.HealthObject(nil), answer) // the exit code is about the server alone
 	return 0
 }
 

@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"pando/internal/cli/output"
+	"pando/internal/cli/console"
 	"pando/internal/cluster/start/enroll"
 )
 
@@ -59,7 +59,7 @@ func listTokens(p *program, m *enroll.Local) error {
 	if err != nil {
 		return err
 	}
-	return p.format.Print(p.out, output.List(all), func() error {
+	return p.format.Print(p.out, console.JSONList(all), func() error {
 		table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
 		for _, t := range all {
 			fmt.Fprintf(table, "%s\tcreated %s\texpires %s\n", t.ID, t.Created.Format(time.RFC3339), t.Expires.Format(time.RFC3339))
@@ -82,5 +82,5 @@ func revokeToken(p *program, m *enroll.Local, which string) error {
 	if err != nil {
 		return err
 	}
-	return p.format.Println(p.out, output.Object{"id": id}, "revoked token "+id+"; members that joined with it stay")
+	return p.format.Println(p.out, console.Object{"id": id}, "revoked token "+id+"; members that joined with it stay")
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pando/config"
-	"pando/internal/cli/output"
+	"pando/internal/cli/console"
 	"pando/internal/network/etcdversion"
 )
 
@@ -22,7 +22,7 @@ func runVersion(p *program, args []string) int {
 	if len(args) > 0 {
 		return p.fail("version", badFlag, errors.New("it takes no arguments, and no flag but --output"))
 	}
-	report := output.Object{
+	report := console.Object{
 		"version": config.Version, "commit": config.Commit(),
 		"go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
 	}

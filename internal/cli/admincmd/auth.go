@@ -10,7 +10,6 @@ import (
 	"pando/client"
 	"pando/internal/cli/console"
 	"pando/internal/cli/keyspace"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 )
 
@@ -120,6 +119,6 @@ func AuthStatus(ctx context.Context, s *session.Session, words []string) error {
 		if enabled {
 			line = authEnabled
 		}
-		return s.ShowLine(output.Object{"enabled": enabled}, line)
+		return s.ShowLine(console.Object{"enabled": enabled}, line)
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 	"pando/internal/wait"
 )
@@ -140,7 +139,7 @@ func EndpointHealth(ctx context.Context, s *session.Session, words []string) (fa
 	}
 	endpoints, err := s.FindEndpoints()
 	if err != nil {
-		return cmp.Or(err, s.Show(output.Health([]string{err.Error()}), func() {}))
+		return cmp.Or(err, s.Show(console.HealthObject([]string{err.Error()}), func() {}))
 	}
 	var problems []string
 	var text strings.Builder
@@ -159,7 +158,7 @@ func EndpointHealth(ctx context.Context, s *session.Session, words []string) (fa
 			fmt.Fprintln(&text, healthyAnswer)
 		}
 	}
-	return cmp.Or(failed, s.Show(output.Health(problems), func() {
+	return cmp.Or(failed, s.Show(console.HealthObject(problems), func() {
 		fmt.Fprint(s.Out, &text)
 		for _, problem := range problems {
 			fmt.Fprintln(s.Err, "not healthy:", problem)

@@ -13,7 +13,6 @@ import (
 	"pando/client"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 )
 
@@ -49,7 +48,7 @@ func MemberList(ctx context.Context, s *session.Session, words []string) error {
 	}
 	listed := make([]listedMember, len(members))
 	for i, m := range members {
-		m.ClientURLs = output.List(m.ClientURLs)
+		m.ClientURLs = console.JSONList(m.ClientURLs)
 		listed[i] = listedMember{m, m.ID == leader.ID}
 	}
 	// Without a leader, the list is needed most.
@@ -96,7 +95,7 @@ func MemberAdd(ctx context.Context, s *session.Session, words []string) error {
 	if err != nil {
 		return unexpected(s.Console, err)
 	}
-	report := output.Object{"id": added.ID, "name": name}
+	report := console.Object{"id": added.ID, "name": name}
 	text := fmt.Sprintf("Added member named %s with ID %s to cluster", name, added.ID)
 	members, err := c.Members(ctx)
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 	"pando/internal/network/endpoint"
 )
@@ -50,7 +49,7 @@ func withAccounts(ctx context.Context, s *session.Session, words []string, at se
 // acknowledge prints a line if a change has succeeded, and returns its error otherwise.
 func acknowledge(con *console.Console, err error, line string) error {
 	if err == nil {
-		err = con.ShowLine(output.Object{"message": line}, line)
+		err = con.ShowLine(console.Object{"message": line}, line)
 	}
 	return err
 }
@@ -63,7 +62,7 @@ func list(names func(keyspace.Accounts, context.Context) ([]string, error)) sess
 			if err != nil {
 				return err
 			}
-			return s.Show(output.List(all), func() {
+			return s.Show(console.JSONList(all), func() {
 				for _, name := range all {
 					fmt.Fprintln(s.Out, s.OneLine(name))
 				}
@@ -86,7 +85,7 @@ func UserGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name 
 	}
 	// etcd's client has as many blanks more in front of the roles as there are roles.
 	roles := strings.Repeat(" ", len(u.Roles)) + s.OneLine(strings.Join(u.Roles, " "))
-	return s.Show(output.Object{"user": u.Name, "roles": output.List(u.Roles)}, func() {
+	return s.Show(console.Object{"user": u.Name, "roles": console.JSONList(u.Roles)}, func() {
 		fmt.Fprintf(s.Out, "User: %s\nRoles: %s\n", u.Name, roles)
 	})
 }
@@ -154,8 +153,8 @@ func RoleGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name 
 	if err != nil {
 		return err
 	}
-	read, write := output.List(r.Permissions.KV.Read), output.List(r.Permissions.KV.Write)
-	return s.Show(output.Object{"role": r.Role, "read": read, "write": write}, func() {
+	read, write := console.JSONList(r.Permissions.KV.Read), console.JSONList(r.Permissions.KV.Write)
+	return s.Show(console.Object{"role": r.Role, "read": read, "write": write}, func() {
 		fmt.Fprintf(s.Out, "Role: %s\nKV Read:\n", r.Role)
 		for _, pattern := range read {
 			fmt.Fprintf(s.Out, "\t%s\n", s.OneLine(pattern))

@@ -16,7 +16,6 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3conn"
 )
@@ -168,8 +167,8 @@ func showBackup(con *console.Console, to io.Writer, file string, c *backups.Cont
 }
 
 // backupReport is backupLine in JSON.
-func backupReport(c *backups.Contents) output.Object {
-	return output.Object{"index": c.Index, "keys": c.Keys, "bytes": c.Bytes, "v3Bytes": c.V3Bytes}
+func backupReport(c *backups.Contents) console.Object {
+	return console.Object{"index": c.Index, "keys": c.Keys, "bytes": c.Bytes, "v3Bytes": c.V3Bytes}
 }
 
 // backupLine is the line that `backup` prints.
@@ -261,7 +260,7 @@ func Restore(f *flags.Set) session.Action {
 		if err := r.Run(); err != nil {
 			return exit.Failed(err)
 		}
-		return s.ShowLine(output.Object{"dataDir": r.DataDir}, "restored to "+r.DataDir)
+		return s.ShowLine(console.Object{"dataDir": r.DataDir}, "restored to "+r.DataDir)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/output"
 	"pando/internal/cli/undo"
 )
 
@@ -91,7 +90,7 @@ func restoreBucket(ctx context.Context, con *console.Console, bucket *offsite.Bu
 	}
 	warnOfState(con, state)
 	con.Warn("if the cluster still runs, as in a drill, start this copy without --backup-url")
-	report := output.Object{"dataDir": r.DataDir, "chain": state.Chain, "time": state.Time}
+	report := console.Object{"dataDir": r.DataDir, "chain": state.Chain, "time": state.Time}
 	return con.ShowLine(report, fmt.Sprintf("restored to %s: %s", r.DataDir, state))
 }
 
@@ -101,7 +100,7 @@ func inspectBucket(ctx context.Context, con *console.Console, bucket *offsite.Bu
 	if err != nil {
 		return bucketFailure(bucket, err)
 	}
-	report, printState := output.Object{}, func() {}
+	report, printState := console.Object{}, func() {}
 	failed := WithState(ctx, con, bucket, at, func(state *offsite.State) error {
 		i, err := inspectLocal(con, &backups.Directory{DataDir: state.File}, depth)
 		if err != nil {
@@ -115,7 +114,7 @@ func inspectBucket(ctx context.Context, con *console.Console, bucket *offsite.Bu
 		}
 		return nil
 	})
-	report["timelines"] = output.List(timelines)
+	report["timelines"] = console.JSONList(timelines)
 	return cmp.Or(failed, con.Show(report, func() {
 		printTimelines(con, timelines)
 		printState()

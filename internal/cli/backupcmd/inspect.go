@@ -14,7 +14,6 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 )
 
@@ -77,21 +76,21 @@ func (i inspection) members() (ids []string) {
 	for _, id := range i.Meta.Voters {
 		ids = append(ids, fmt.Sprintf("%x", id))
 	}
-	return output.List(ids)
+	return console.JSONList(ids)
 }
 
-func (i inspection) report() output.Object {
+func (i inspection) report() console.Object {
 	r := backupReport(i.Contents)
-	r["log"] = output.Object{"index": i.Meta.Index, "term": i.Meta.Term}
+	r["log"] = console.Object{"index": i.Meta.Index, "term": i.Meta.Term}
 	r["members"], r["directories"] = i.members(), i.v2Sizes
 	if d := i.V3; d != nil {
-		r["v3"] = output.Object{
+		r["v3"] = console.Object{
 			"revision": d.Revision, "keys": i.v3Keys, "leases": d.Leases,
 			"users": d.Users, "roles": d.Roles, "auth": d.AuthEnabled, "directories": i.v3Sizes,
 		}
 	}
 	if i.LogEnd.Index > 0 {
-		r["logEnd"] = output.Object{"index": i.LogEnd.Index, "term": i.LogEnd.Term}
+		r["logEnd"] = console.Object{"index": i.LogEnd.Index, "term": i.LogEnd.Term}
 	}
 	return r
 }

@@ -17,7 +17,6 @@ import (
 	"pando/internal/cli/exit"
 	"pando/internal/cli/keycmd"
 	"pando/internal/cli/keyspace"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 	"pando/internal/cli/treecmd"
 	"pando/internal/cli/v3conn"
@@ -33,7 +32,7 @@ func report(ctx context.Context, s *session.Session, cmd *command, endless bool,
 	}
 	if ctx.Err() != nil {
 		if s.OutcomeUnknown() && !s.Etcdctl && !endless {
-			s.Format.Fail(s.Err, exit.Prefix, output.Failure{Error: "interrupted", UnknownOutcome: true})
+			s.Format.Fail(s.Err, exit.Prefix, console.Failure{Error: "interrupted", UnknownOutcome: true})
 		}
 		return statusAfterSignal(context.Cause(ctx), endless)
 	}
@@ -69,7 +68,7 @@ func explainFailure(ctx context.Context, s *session.Session, cmd *command, f *ex
 	if hasPrefix {
 		prefix = exit.Prefix
 	}
-	failed := output.Failure{Error: text, UnknownOutcome: s.OutcomeUnknown() && !client.IsRefusal(err)}
+	failed := console.Failure{Error: text, UnknownOutcome: s.OutcomeUnknown() && !client.IsRefusal(err)}
 	if v3conn.Unavailable(err) {
 		failed.Error = s.Describe(err)
 	}

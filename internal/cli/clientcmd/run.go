@@ -11,7 +11,6 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 )
 
@@ -53,14 +52,14 @@ func run(ctx context.Context, s *session.Session, args []string) int {
 	case !s.Etcdctl && s.Format.Check() != nil:
 		return wrongUsage(s.Console, cmd, s.Format.Check())
 	case s.Etcdctl && !cmd.hasFormatsInEtcdctl():
-		s.Format = output.Simple
+		s.Format = console.Simple
 	}
 	global.Visit(s.NoteFlag)
 	f.Visit(s.NoteFlag)
 	line := commandLine{cmd: cmd, before: global, after: f, words: words}
 	if err := line.check(s); err != nil {
 		usage := "usage: " + synopsis(s.Console, cmd)
-		s.Format.Fail(s.Err, exit.Prefix, output.Failure{Error: err.Error(), Advice: []string{usage}})
+		s.Format.Fail(s.Err, exit.Prefix, console.Failure{Error: err.Error(), Advice: []string{usage}})
 		return cmp.Or(cmd.usageStatus, exit.StatusUsage)
 	}
 	limited, cancel := s.Begin(ctx, cmd.name, cmd.long)
@@ -78,7 +77,7 @@ func lacks(con *console.Console, command string) bool { return con.Etcdctl && co
 // wrongUsage says what is wrong with the flags. etcd's client writes that to standard output.
 func wrongUsage(con *console.Console, cmd *command, err error) int {
 	if con.JSON() && !con.Etcdctl {
-		con.Format.Fail(con.Err, "", output.Failure{Error: err.Error()})
+		con.Format.Fail(con.Err, "", console.Failure{Error: err.Error()})
 		return exit.StatusUsage
 	}
 	var to io.Writer = con.Err

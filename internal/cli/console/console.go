@@ -9,8 +9,6 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
-
-	"pando/internal/cli/output"
 )
 
 // Console is the output of one command, with the settings that decide how the output looks.
@@ -18,10 +16,10 @@ type Console struct {
 	Out *bufio.Writer // flushed when the command ends, and before it waits
 	Err io.Writer     // takes warnings, notes and errors
 
-	Etcdctl bool          // the program was called by that name, and behaves as etcd's client does
-	Format  output.Format // the value of --output
-	V3      bool          // --v3 was given, so a key may have any bytes
-	Escaped bool          // invisible characters in keys and values are escaped
+	Etcdctl bool   // the program was called by that name, and behaves as etcd's client does
+	Format  Format // the value of --output
+	V3      bool   // --v3 was given, so a key may have any bytes
+	Escaped bool   // invisible characters in keys and values are escaped
 
 	terminal    *terminal              // standard output, if that is a terminal
 	errTerminal *terminal              // standard error, if that is a terminal
@@ -52,7 +50,7 @@ func (c *Console) Program() string {
 }
 
 // JSON reports whether results are to be printed as JSON.
-func (c *Console) JSON() bool { return c.Format == output.JSON }
+func (c *Console) JSON() bool { return c.Format == JSON }
 
 // Show prints a result: value with -o json, and otherwise what text writes to c.Out.
 func (c *Console) Show(value any, text func()) error {

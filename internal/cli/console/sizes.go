@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	humanize "github.com/dustin/go-humanize"
-
-	"pando/internal/cli/output"
 )
 
 // Size is how many bytes of names and values there are at and below a key.
@@ -20,7 +18,7 @@ type Size struct {
 
 // MarshalJSON implements json.Marshaler.
 func (sum Size) MarshalJSON() ([]byte, error) {
-	return json.Marshal(output.WithKey(sum.Key, output.Object{"bytes": sum.Bytes, "keys": sum.Keys}))
+	return json.Marshal(WithKey(sum.Key, Object{"bytes": sum.Bytes, "keys": sum.Keys}))
 }
 
 // Add counts the bytes and keys of part as well.
@@ -34,7 +32,7 @@ func Largest(all []Size, top int) []Size {
 	if top > 0 && len(all) > top {
 		return all[:top]
 	}
-	return output.List(all)
+	return JSONList(all)
 }
 
 // PrintSizes prints a line for each size.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 	"pando/internal/network/endpoint"
 )
@@ -38,7 +38,7 @@ func Elect(f *flags.Set) session.Action {
 		}
 		defer unlock(s, l)
 		if len(words) == 2 {
-			return hold(ctx, s.Console, l, output.Object{"leader": words[1]}, words[1])
+			return hold(ctx, s.Console, l, console.Object{"leader": words[1]}, words[1])
 		}
 		return runHolding(ctx, s.Console, l, time.Duration(ttl), words[2:])
 	}
@@ -52,7 +52,7 @@ func followLeader(ctx context.Context, s *session.Session, c *client.Client, key
 			return nil
 		}
 		last = value
-		return cmp.Or(s.ShowLine(output.Object{"leader": value}, s.OneLine(value)), s.Flush())
+		return cmp.Or(s.ShowLine(console.Object{"leader": value}, s.OneLine(value)), s.Flush())
 	}
 	after := uint64(0)
 	r, err := c.Get(ctx, key, client.GetOptions{Quorum: true})

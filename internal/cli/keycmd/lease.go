@@ -14,7 +14,6 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/job"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 	"pando/internal/wait"
 )
@@ -33,7 +32,7 @@ func unlock(s *session.Session, l *client.Lock) {
 }
 
 // hold prints a result, and keeps the lock until ctx ends or the key is lost.
-func hold(ctx context.Context, con *console.Console, l *client.Lock, result output.Object, line string) error {
+func hold(ctx context.Context, con *console.Console, l *client.Lock, result console.Object, line string) error {
 	err := con.ShowLine(result, line)
 	if err := cmp.Or(err, con.Flush()); err != nil {
 		return err

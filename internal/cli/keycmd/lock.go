@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3conn"
 )
@@ -51,7 +51,7 @@ func Lock(f *flags.Set) session.Action {
 		}
 		defer unlock(s, l)
 		if len(words) == 1 {
-			return hold(ctx, s.Console, l, output.WithKey(l.Key, output.Object{"index": l.Index}), l.Key)
+			return hold(ctx, s.Console, l, console.WithKey(l.Key, console.Object{"index": l.Index}), l.Key)
 		}
 		return runHolding(ctx, s.Console, l, time.Duration(ttl), words[1:])
 	}

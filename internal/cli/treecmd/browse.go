@@ -13,7 +13,6 @@ import (
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 )
 
@@ -43,7 +42,7 @@ func Tree(f *flags.Set) session.Action {
 func listEntries(con *console.Console, l *keyspace.Listing, depth int) error {
 	for e, err := range l.Below {
 		if err == nil && e.Depth <= depth {
-			err = output.WriteJSON(con.Out, output.WithKey(e.Key, output.Object{"dir": e.Dir, "depth": e.Depth}))
+			err = console.WriteJSON(con.Out, console.WithKey(e.Key, console.Object{"dir": e.Dir, "depth": e.Depth}))
 		}
 		if err != nil {
 			return err
@@ -141,7 +140,7 @@ func Du(f *flags.Set) session.Action {
 				return err
 			}
 			dirs, values = console.Largest(dirs, *top), console.Largest(values, *top)
-			return s.Show(output.Object{"directories": dirs, "values": values}, func() {
+			return s.Show(console.Object{"directories": dirs, "values": values}, func() {
 				fmt.Fprintln(s.Out, "directories, with everything in them:")
 				s.PrintSizes(dirs, s.FormatKey)
 				fmt.Fprintln(s.Out, "values:")

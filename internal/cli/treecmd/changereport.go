@@ -7,7 +7,6 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/console"
-	"pando/internal/cli/output"
 	"pando/internal/cli/v3file"
 )
 
@@ -35,7 +34,7 @@ func printChange(con *console.Console, ch change) {
 		fmt.Fprintf(con.Out, "\t%s", con.FormatValue(ch.Value))
 	}
 	fmt.Fprintln(con.Out)
-	if old := ch.oldKey(); old != nil && con.Format == output.Extended {
+	if old := ch.oldKey(); old != nil && con.Format == console.Extended {
 		fmt.Fprintf(con.Out, "  was\t%s\n", con.FormatValue(old.Value))
 	}
 }

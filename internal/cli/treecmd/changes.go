@@ -15,7 +15,6 @@ import (
 	"pando/client"
 	"pando/internal/cli/console"
 	"pando/internal/cli/keyspace"
-	"pando/internal/cli/output"
 	"pando/internal/cli/spill"
 )
 
@@ -150,8 +149,8 @@ func (t tally) String() string {
 	return fmt.Sprintf("%d created, %d changed, %d removed", t['+'], t['~'], t['-'])
 }
 
-func (t tally) report(dir string) output.Object {
-	return output.WithKey(dir, output.Object{"created": t['+'], "changed": t['~'], "removed": t['-']})
+func (t tally) report(dir string) console.Object {
+	return console.WithKey(dir, console.Object{"created": t['+'], "changed": t['~'], "removed": t['-']})
 }
 
 // applyChanges writes the changes, and sums them up. With client.Absent it leaves a key alone that somebody

@@ -19,7 +19,6 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyfile"
 	"pando/internal/cli/keyspace"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3file"
 )
@@ -231,7 +230,7 @@ func exportToV3(ctx context.Context, s *session.Session, l *keyspace.Listing, ad
 		err = space.Write(ctx, writes, copyOptions(s.Console, s.Progress("exporting", total)))
 	}
 	if err == nil {
-		err = s.ShowLine(output.WithKey(to, output.Object{"written": total}),
+		err = s.ShowLine(console.WithKey(to, console.Object{"written": total}),
 			fmt.Sprintf("%s: %d keys written to the v3 API", to, total))
 	}
 	return err

@@ -10,7 +10,6 @@ import (
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
-	"pando/internal/cli/output"
 	"pando/internal/cli/session"
 )
 
@@ -55,7 +54,7 @@ func transfer(f *flags.Set, remove bool) session.Action {
 		if err != nil {
 			return err
 		}
-		return s.Show(output.WithKey(to, output.Object{"action": f.Name()}), func() {})
+		return s.Show(console.WithKey(to, console.Object{"action": f.Name()}), func() {})
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"pando/internal/cli/output"
+	"pando/internal/cli/console"
 	"pando/internal/cli/undo"
 )
 
@@ -60,5 +60,5 @@ func (u *undoing) withReport(plan *undo.Plan, carryOut func() error) error {
 		}
 	}
 	slices.SortFunc(r.Failed, func(a, b changeReport) int { return strings.Compare(a.Key, b.Key) })
-	return cmp.Or(err, output.WriteJSON(u.s.Out, r))
+	return cmp.Or(err, console.WriteJSON(u.s.Out, r))
 }

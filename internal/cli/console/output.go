@@ -1,7 +1,4 @@
-// Package output is the flag --output of all commands. A command passes each result to Format.Print,
-// both as a value and as text. In JSON a result is one line on standard output, and a Failure is the
-// last line on standard error.
-package output
+package console
 
 import (
 	"fmt"
@@ -13,6 +10,10 @@ import (
 
 	"pando/internal/monitoring/audit"
 )
+
+// This file is the flag --output of all commands. A command passes each result to Format.Print,
+// both as a value and as text. In JSON a result is one line on standard output, and a Failure is the
+// last line on standard error.
 
 // Format is the value of --output.
 type Format string
@@ -54,8 +55,8 @@ func WriteJSON(to io.Writer, value any) error {
 	return err
 }
 
-// Cut takes the flag out of the arguments of a command that reads its other flags itself.
-func Cut(args []string) (f Format, rest []string) {
+// CutFormat takes the flag out of the arguments of a command that reads its other flags itself.
+func CutFormat(args []string) (f Format, rest []string) {
 	f = Simple
 	for len(args) > 0 && args[0] != "--" {
 		name, value, inline := strings.Cut(args[0], "=")
@@ -76,8 +77,8 @@ func Cut(args []string) (f Format, rest []string) {
 // Object is a result that is built in one place and needs no type.
 type Object map[string]any
 
-// List makes an empty slice [] in JSON, because jq cannot iterate over null.
-func List[T any](all []T) []T {
+// JSONList makes an empty slice [] in JSON, because jq cannot iterate over null.
+func JSONList[T any](all []T) []T {
 	if all == nil {
 		return []T{}
 	}
@@ -105,10 +106,10 @@ func (f Format) Fail(to io.Writer, prefix string, failed Failure) {
 	_ = f.Println(to, failed, strings.Join(lines, "\n")) // there is no other place to report to
 }
 
-// Health is the result of `pando health`. It has the field of GET /health, and the same as a boolean.
-func Health(problems []string) Object {
+// HealthObject is the result of `pando health`. It has the field of GET /health, and the same as a boolean.
+func HealthObject(problems []string) Object {
 	healthy := len(problems) == 0
-	return Object{"health": strconv.FormatBool(healthy), "healthy": healthy, "problems": List(problems)}
+	return Object{"health": strconv.FormatBool(healthy), "healthy": healthy, "problems": JSONList(problems)}
 }
 
 // WithKey adds a key to a result. A key that is not UTF-8 is in base64.
