@@ -39,7 +39,7 @@ type command struct {
 	run func(p *program, args []string) int
 }
 
-// commands is the table. Package tasks has the order of the help.
+// commands is the table. Package clientcmd has the order of the help.
 func commands() []command {
 	return []command{
 		{"serve", []string{"server", "start", "run"}, "start a member; `pando [flags]` is the same", false, serve},

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"pando/internal/cli/clientcmd"
-	"pando/internal/cli/tasks"
 )
 
 // commonFlags follows the commands in `pando help`. Both fit two screens of 24 lines by 80 columns.
@@ -52,7 +51,7 @@ func help(p *program, args []string) int {
 	case clientcmd.Wants(args):
 		return clientcmd.Main(p.name, append(args, "--help"))
 	case args[0] == "commands", args[0] == "client":
-		tasks.List(p.out, allCommands)
+		clientcmd.ListTasks(p.out, allCommands)
 		return 0
 	}
 	c := find(args[0])
@@ -80,6 +79,6 @@ func (p *program) usage() {
 
 Commands:
 `)
-	tasks.Summarize(p.out, allCommands)
+	clientcmd.SummarizeTasks(p.out, allCommands)
 	fmt.Fprint(p.out, "\n'pando help commands' says what each does; 'pando help COMMAND' explains one.\n\n")
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/cli/tasks"
+	"pando/internal/cli/clientcmd"
 )
 
 // TestShortHelp: `pando help` fits two screens, and `pando help flags` explains each of its flags.
@@ -42,7 +42,7 @@ func TestShortHelp(t *testing.T) {
 // that walk it.
 func TestEachCommandHasATask(t *testing.T) {
 	var list strings.Builder
-	tasks.List(&list, allCommands)
+	clientcmd.ListTasks(&list, allCommands)
 	var words []string
 	allCommands(func(name, _, _ string) {
 		words = append(words, strings.Fields(name)[0])
@@ -50,13 +50,13 @@ func TestEachCommandHasATask(t *testing.T) {
 			t.Errorf("%s is listed %d times", name, n)
 		}
 	})
-	for _, word := range tasks.Words() {
+	for _, word := range clientcmd.TaskWords() {
 		if !slices.Contains(words, word) {
 			t.Errorf("package tasks names %s, which is no command", word)
 		}
 	}
 	for _, c := range commands() {
-		if !slices.Contains(tasks.Words(), c.name) {
+		if !slices.Contains(clientcmd.TaskWords(), c.name) {
 			t.Errorf("package tasks does not name %s, so no shell completes it", c.name)
 		}
 	}
@@ -69,8 +69,8 @@ func TestANewCommandIsListedWithItsNeighbour(t *testing.T) {
 		}
 	}
 	var help strings.Builder
-	tasks.Summarize(&help, table)
-	tasks.List(&help, table)
+	clientcmd.SummarizeTasks(&help, table)
+	clientcmd.ListTasks(&help, table)
 	for _, want := range []string{`exec-watch, barrier\n`, `programs:\s+lock\s+barrier wait\s+barrier open\s+Run`} {
 		if !regexp.MustCompile(want).MatchString(help.String()) {
 			t.Errorf("no %q in:\n%s", want, &help)

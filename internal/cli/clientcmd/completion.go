@@ -18,7 +18,6 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
-	"pando/internal/cli/tasks"
 	"pando/internal/network/endpoint"
 )
 
@@ -183,7 +182,7 @@ func commandWords(con *console.Console, before []string) []string {
 	}
 	if len(before) == 0 && !con.Etcdctl {
 		isListed := func(word string) bool { return slices.Contains(words, word) }
-		words = append(words, slices.DeleteFunc(tasks.Words(), isListed)...)
+		words = append(words, slices.DeleteFunc(TaskWords(), isListed)...)
 	}
 	return words
 }

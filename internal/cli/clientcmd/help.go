@@ -14,7 +14,6 @@ import (
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
-	"pando/internal/cli/tasks"
 )
 
 // synopsis is how a command is called.
@@ -108,7 +107,7 @@ func withoutCommand(s *session.Session, words []string) int {
 			listCommands(s.Console, s.Out, commands())
 			fmt.Fprintln(s.Out, "These are the commands of the v2 API. Set ETCDCTL_API=3 for those of the v3 API.")
 		} else {
-			tasks.List(s.Out, Commands)
+			ListTasks(s.Out, Commands)
 		}
 	default:
 		advice := ""

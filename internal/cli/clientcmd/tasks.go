@@ -1,6 +1,4 @@
-// Package tasks groups the commands of the client and of the server by what people want to do. The
-// help and the completion of pando follow it.
-package tasks
+package clientcmd
 
 import (
 	"fmt"
@@ -9,14 +7,17 @@ import (
 	"strings"
 )
 
+// This file groups the commands of the client and of the server by what people want to do. The
+// help and the completion of pando follow it.
+
 // task is a heading, and the first words of its commands.
 type task struct{ heading, words string }
 
-// Commands calls show for each command, in the order of their table.
-type Commands func(show func(name, args, about string))
+// EachCommand calls show for each command, in the order of their table.
+type EachCommand func(show func(name, args, about string))
 
-// all puts the everyday commands first. A command of the client need not be named here: see arrange.
-var all = []task{
+// allTasks puts the everyday commands first. A command of the client need not be named here: see arrange.
+var allTasks = []task{
 	{"Read and write keys", "get set ls rm watch edit cp mv mk update"},
 	{"Work on directories", "tree du mkdir rmdir setdir updatedir prune"},
 	{"Check a cluster", "status cluster-health health top history bench"},
@@ -29,18 +30,18 @@ var all = []task{
 	{"About this program", "help version completion"},
 }
 
-// Words returns the first words that are named above. They include all commands of the server.
-func Words() (words []string) {
-	for _, task := range all {
+// TaskWords returns the first words that are named above. They include all commands of the server.
+func TaskWords() (words []string) {
+	for _, task := range allTasks {
 		words = append(words, strings.Fields(task.words)...)
 	}
 	return words
 }
 
-// arrange returns the tasks with every command. A command that no task names joins the task of the
+// arrangeTasks returns the tasks with every command. A command that no task names joins the task of the
 // command before it.
-func arrange(each Commands) []task {
-	tasks, current := slices.Clone(all), 0
+func arrangeTasks(each EachCommand) []task {
+	tasks, current := slices.Clone(allTasks), 0
 	each(func(name, _, _ string) {
 		first, _, _ := strings.Cut(name, " ")
 		i := slices.IndexFunc(tasks, func(t task) bool { return slices.Contains(strings.Fields(t.words), first) })
@@ -53,22 +54,22 @@ func arrange(each Commands) []task {
 	return tasks
 }
 
-// Summarize prints a line for each task.
-func Summarize(to io.Writer, each Commands) {
-	for _, task := range arrange(each) {
+// SummarizeTasks prints a line for each task.
+func SummarizeTasks(to io.Writer, each EachCommand) {
+	for _, task := range arrangeTasks(each) {
 		fmt.Fprintf(to, "  %-22s %s\n", task.heading, strings.ReplaceAll(task.words, " ", ", "))
 	}
 }
 
-// List prints a line for each command, under the heading of its task.
-func List(to io.Writer, each Commands) {
+// ListTasks prints a line for each command, under the heading of its task.
+func ListTasks(to io.Writer, each EachCommand) {
 	lines := map[string]string{}
 	each(func(name, _, about string) {
 		first, _, _ := strings.Cut(name, " ")
 		lines[first] += fmt.Sprintf("  %-16s %s\n", name, about)
 	})
 	fmt.Fprintln(to, "usage: pando [flags] COMMAND [flags] ...")
-	for _, task := range arrange(each) {
+	for _, task := range arrangeTasks(each) {
 		fmt.Fprintf(to, "\n%s:\n", task.heading)
 		for word := range strings.FieldsSeq(task.words) {
 			fmt.Fprint(to, lines[word])
