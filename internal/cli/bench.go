@@ -15,7 +15,7 @@ import (
 
 	"pando/internal/cli/bench"
 	"pando/internal/cli/console"
-	"pando/internal/cli/localmember"
+	"pando/internal/cli/session"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/security/ca"
 )
@@ -62,8 +62,8 @@ func (p *program) chooseBenchTarget(o *bench.Options, args []string) error {
 	if given("endpoints") {
 		return nil
 	}
-	m, _ := localmember.Find(given)
-	if m == nil && !localmember.NamesServer(given) {
+	m, _ := session.FindLocal(given)
+	if m == nil && !session.NamesServer(given) {
 		m = memberOfRootEnv()
 	}
 	if m == nil || !strings.HasPrefix(m.Endpoint, "https://") { // bench cannot use a socket file
@@ -90,6 +90,6 @@ func memberOfRootEnv() *enroll.Local {
 	if selected == nil || variableForOtherServer(selected.Endpoint) != "" {
 		return nil
 	}
-	m, _ := localmember.FindIn([]string{dir}, true)
+	m, _ := session.FindLocalIn([]string{dir}, true)
 	return m
 }

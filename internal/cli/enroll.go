@@ -19,7 +19,7 @@ import (
 	"pando/config/flaghelp"
 	"pando/internal/cli/console"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/localmember"
+	"pando/internal/cli/session"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/network/endpoint"
 	"pando/internal/network/peer"
@@ -40,7 +40,7 @@ var errUsage = errors.New("usage")
 func newOnMember(p *program, command, help string) *onMember {
 	c := &onMember{program: p, Set: flags.New(command), help: help}
 	c.StringVar(&c.dataDir, "data-dir", "",
-		"The member's data `directory`. Default: as for the server, or "+localmember.PackageDataDir+".")
+		"The member's data `directory`. Default: as for the server, or "+session.PackageDataDir+".")
 	c.StringVar(&c.name, "name", "", "The member's `name`, if it has the default data directory.")
 	c.StringVar(&c.configFile, "config-file", "", "The member's configuration `file`.")
 	return c
@@ -77,7 +77,7 @@ func (c *onMember) checkFlags() error {
 
 // member finds the member by the settings that the server would go by, or else by `pando env`.
 func (c *onMember) member() (*enroll.Local, error) {
-	dirs, named, err := localmember.Dirs(c.dataDir, c.name, c.configFile)
+	dirs, named, err := session.LocalDirs(c.dataDir, c.name, c.configFile)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func (c *onMember) member() (*enroll.Local, error) {
 		dirs = append(dirs, chosen)
 	}
 	m, err := enroll.FindLocal(dirs)
-	if here := localmember.InWorkingDir(); err != nil && len(here) > 1 {
+	if here := session.DirsInWorkingDir(); err != nil && len(here) > 1 {
 		return nil, fmt.Errorf("%w. Several members are here: %s", err, strings.Join(here, ", "))
 	}
 	if err == nil && chosen != "" && m.Dir != enroll.DirOf(chosen) {

@@ -15,7 +15,7 @@ import (
 	"pando/config"
 	"pando/internal/cli/clientcmd"
 	"pando/internal/cli/console"
-	"pando/internal/cli/localmember"
+	"pando/internal/cli/session"
 	"pando/internal/network/endpoint"
 	"pando/server"
 )
@@ -106,7 +106,7 @@ func meansLocalMember(cfg *config.Config) bool {
 	if !slices.ContainsFunc(cfg.ListenClient, isDefault) || len(cfg.ListenMetrics) > 0 {
 		return false
 	}
-	m, _ := localmember.Find(func(string) bool { return false })
+	m, _ := session.FindLocal(func(string) bool { return false })
 	return m != nil
 }
 

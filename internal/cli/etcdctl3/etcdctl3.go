@@ -20,7 +20,7 @@ import (
 	"go.etcd.io/etcd/etcdctl/v3/ctlv3"
 	"go.etcd.io/etcd/pkg/v3/cobrautl"
 
-	"pando/internal/cli/localmember"
+	"pando/internal/cli/session"
 	"pando/internal/security/ca"
 )
 
@@ -82,7 +82,7 @@ func localFlags(args []string) []string {
 		args = args[:end]
 	}
 	shortDiscovery := regexp.MustCompile(`^-[^-w]*d`) // what follows -w is its value
-	m, _ := localmember.Find(func(flag string) bool {
+	m, _ := session.FindLocal(func(flag string) bool {
 		return slices.ContainsFunc(args, func(arg string) bool {
 			name, _, _ := strings.Cut(arg, "=")
 			return name == "--"+flag || flag == "discovery-srv" && shortDiscovery.MatchString(name)

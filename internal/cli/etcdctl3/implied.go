@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pando/internal/cli/tlsvars"
+	"pando/internal/cli/session"
 )
 
 // Implied reports whether a command line is for the v3 client although ETCDCTL_API is not set. That
@@ -72,7 +72,7 @@ func useTLSVariablesOfV2(f *pflag.FlagSet) {
 	if has("discovery-srv") {
 		endpoints = []string{"https://"} // each SRV record has a scheme, so the files cannot turn TLS on
 	}
-	fallback := tlsvars.V2.Fallback(tlsvars.Command{
+	fallback := session.V2Spelling.Fallback(session.TLSCommand{
 		Endpoints: endpoints,
 		HasCA:     has("cacert") || has("insecure-skip-tls-verify"),
 		HasPair:   has("cert") || has("key"),

@@ -16,7 +16,6 @@ import (
 	"pando/config"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
-	"pando/internal/cli/tlsvars"
 	"pando/internal/network/endpoint"
 )
 
@@ -161,9 +160,9 @@ func (s *Session) impliesTLS(chosen clusterSetting) bool {
 	switch {
 	case s.Etcdctl:
 		return false
-	case tlsvars.V3DemandsTLS():
+	case V3DemandsTLS():
 		return true
-	case !tlsvars.V3.IsSet() && !tlsvars.V3SkipsVerification():
+	case !V3Spelling.IsSet() && !V3SkipsVerification():
 		return false
 	}
 	endpointsOfV3 := !chosen.isFlag && chosen.value != "" && chosen.value == os.Getenv("ETCDCTL_ENDPOINTS")
@@ -226,8 +225,8 @@ func (s *Session) tls(endpoints ...string) (*tls.Config, error) {
 	certFile := cmp.Or(s.certFile, s.Variable("CERT_FILE"))
 	keyFile := cmp.Or(s.keyFile, s.Variable("KEY_FILE"))
 	caFile := cmp.Or(s.caFile, s.Variable("CA_FILE"))
-	own := tlsvars.Command{Endpoints: endpoints, HasCA: caFile != "", HasPair: certFile+keyFile != ""}
-	fallback := tlsvars.V3.Fallback(own, s.Warn)
+	own := TLSCommand{Endpoints: endpoints, HasCA: caFile != "", HasPair: certFile+keyFile != ""}
+	fallback := V3Spelling.Fallback(own, s.Warn)
 	certFile, keyFile = cmp.Or(certFile, fallback.CertFile), cmp.Or(keyFile, fallback.KeyFile)
 	if certFile+keyFile+caFile == "" && fallback.Roots == nil {
 		return nil, nil

@@ -15,7 +15,6 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/exit"
-	"pando/internal/cli/tlsvars"
 	"pando/internal/cli/v3conn"
 	"pando/internal/network/peer"
 )
@@ -66,7 +65,7 @@ func (s *Session) HintAtTLS(ctx context.Context, failed error) string {
 		return "note: the server's" + invalid
 	case strings.Contains(text, "expired certificate"):
 		return "note: this client's" + invalid
-	case strings.Contains(text, "failed to verify certificate") && tlsvars.V3SkipsVerification():
+	case strings.Contains(text, "failed to verify certificate") && V3SkipsVerification():
 		return "note: this command always verifies the server, in spite of ETCDCTL_INSECURE_SKIP_TLS_VERIFY. " +
 			"Give the server's CA, or its self-signed certificate, as --ca-file"
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"pando/internal/cli/localmember"
 	"pando/internal/cluster/start/enroll"
 )
 
@@ -20,7 +19,7 @@ type localSearch struct {
 func (s *Session) localMember() *enroll.Local {
 	s.local.once.Do(func() {
 		var passedOver string
-		s.local.member, passedOver = localmember.Find(s.hasGlobalFlag)
+		s.local.member, passedOver = FindLocal(s.hasGlobalFlag)
 		if passedOver != "" && !s.Etcdctl {
 			fmt.Fprintf(s.Err, "note: this command goes to the default address. "+
 				"For the member at %s, run eval \"$(pando env)\" first\n", passedOver)
@@ -34,7 +33,7 @@ func (s *Session) LocalMemberHasStarted() bool {
 	if s.local.member != nil {
 		return false
 	}
-	s.local.member, _ = localmember.Find(s.hasGlobalFlag)
+	s.local.member, _ = FindLocal(s.hasGlobalFlag)
 	return s.local.member != nil
 }
 

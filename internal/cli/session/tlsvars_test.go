@@ -1,4 +1,4 @@
-package tlsvars_test
+package session_test
 
 import (
 	"crypto/tls"
@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"pando/internal/cli/tlsvars"
+	"pando/internal/cli/session"
 	"pando/internal/network/endpoint"
 	"pando/test/harness/certs"
 	"pando/test/harness/must"
@@ -43,7 +43,7 @@ func TestChangedCAIsReadAgain(t *testing.T) {
 	old, next := certs.NewAuthority(t, "old"), certs.NewAuthority(t, "next")
 	url := startGateway(t, next.Sign(t, certs.Leaf{Name: "server"}))
 	t.Setenv("ETCDCTL_CACERT", old.File)
-	fallback := tlsvars.V3.Fallback(tlsvars.Command{Endpoints: []string{url}}, func(text string) { t.Error(text) })
+	fallback := session.V3Spelling.Fallback(session.TLSCommand{Endpoints: []string{url}}, func(text string) { t.Error(text) })
 	client := endpoint.NewClient(endpoint.Options{TLS: &tls.Config{RootCAs: fallback.Roots}})
 	if _, _, err := server.Fetch(client, "GET", url, ""); err == nil {
 		t.Error("the next CA is trusted too early")

@@ -1,10 +1,4 @@
-// Package localmember finds the self-managed member on this machine for a client that was given no
-// server, so that the client needs no `pando env`.
-//
-// Such a client has always gone to the default addresses, and scripts rely on that. So a member is
-// chosen only if no other server listens there, and only after it has shown the key that is in its
-// directory. Root's certificate is sent after that check, and other machines are never asked.
-package localmember
+package session
 
 import (
 	"bytes"
@@ -26,24 +20,31 @@ import (
 	"pando/internal/security/ca"
 )
 
+// This file finds the self-managed member on this machine for a client that was given no
+// server, so that the client needs no `pando env`.
+//
+// Such a client has always gone to the default addresses, and scripts rely on that. So a member is
+// chosen only if no other server listens there, and only after it has shown the key that is in its
+// directory. Root's certificate is sent after that check, and other machines are never asked.
+
 // PackageDataDir is where the package's unit has the data.
 const PackageDataDir = "/var/lib/pando"
 
-// patience bounds the search, in case a server accepts a connection and says nothing.
-const patience = 10 * time.Second
+// localPatience bounds the search, in case a server accepts a connection and says nothing.
+const localPatience = 10 * time.Second
 
 var defaultAddresses = []string{"127.0.0.1:2379", "127.0.0.1:4001"}
 
-// settings are the flags of both clients that name a server or a user. Each has a variable, too.
-var settings = []string{
+// serverSettings are the flags of both clients that name a server or a user. Each has a variable, too.
+var serverSettings = []string{
 	"endpoints", "endpoint", "peers", "discovery-srv", "ca-file", "cacert",
 	"insecure-transport", "insecure-skip-tls-verify",
 	"cert-file", "cert", "key-file", "key", "username", "user", "password", "auth-jwt-token",
 }
 
-// Dirs returns the data directories in which a member may be, by the settings that the server would
+// LocalDirs returns the data directories in which a member may be, by the settings that the server would
 // go by. The arguments are the values of its flags. named says that a setting gives the directory.
-func Dirs(dataDir, name, configFile string) (dirs []string, named bool, err error) {
+func LocalDirs(dataDir, name, configFile string) (dirs []string, named bool, err error) {
 	dir, name, err := config.FindDataDir(dataDir, name, configFile)
 	switch {
 	case err != nil:
@@ -53,15 +54,15 @@ func Dirs(dataDir, name, configFile string) (dirs []string, named bool, err erro
 	}
 	dirs = []string{cmp.Or(name, config.HostName()) + ".etcd", PackageDataDir}
 	// A member with --name has another default directory. If it is the only one here, it is meant.
-	here := InWorkingDir()
+	here := DirsInWorkingDir()
 	if name == "" && len(here) == 1 && here[0] != dirs[0] {
 		dirs = append(dirs, here[0])
 	}
 	return dirs, false, nil
 }
 
-// InWorkingDir returns the directories NAME.etcd of self-managed members.
-func InWorkingDir() []string {
+// DirsInWorkingDir returns the directories NAME.etcd of self-managed members.
+func DirsInWorkingDir() []string {
 	dirs, _ := filepath.Glob(string(enroll.DirOf("*.etcd"))) // the pattern is valid
 	for i := range dirs {
 		dirs[i] = filepath.Dir(dirs[i])
@@ -69,23 +70,25 @@ func InWorkingDir() []string {
 	return dirs
 }
 
-// Find returns the member that a client uses as root, or nil. given reports whether the client has a
+// FindLocal returns the member that a client uses as root, or nil. given reports whether the client has a
 // flag. An empty flag or variable counts: it comes from a script that meant to name a server.
 // passedOver is the URL of a member that runs here but has to be asked for, or "".
-func Find(given func(flag string) bool) (found *enroll.Local, passedOver string) {
+func FindLocal(given func(flag string) bool) (found *enroll.Local, passedOver string) {
 	if NamesServer(given) || NamesServer(hasVariable) {
 		return nil, ""
 	}
-	dirs, named, _ := Dirs("", "", "") // a server's wrong setting does not stop a client
-	return FindIn(dirs, named)
+	dirs, named, _ := LocalDirs("", "", "") // a server's wrong setting does not stop a client
+	return FindLocalIn(dirs, named)
 }
 
 // NamesServer reports whether one of the given flags names a server, or says how to log in there.
-func NamesServer(given func(flag string) bool) bool { return slices.ContainsFunc(settings, given) }
+func NamesServer(given func(flag string) bool) bool {
+	return slices.ContainsFunc(serverSettings, given)
+}
 
-// FindIn is Find in these data directories, whatever the client's settings are. named is as for Dirs.
-func FindIn(dirs []string, named bool) (found *enroll.Local, passedOver string) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+// FindLocalIn is Find in these data directories, whatever the client's settings are. named is as for Dirs.
+func FindLocalIn(dirs []string, named bool) (found *enroll.Local, passedOver string) {
+	ctx, cancel := context.WithTimeout(context.Background(), localPatience)
 	defer cancel()
 	for _, dir := range dirs {
 		m, _ := enroll.ReadLocal(dir)
@@ -95,7 +98,7 @@ func FindIn(dirs []string, named bool) (found *enroll.Local, passedOver string) 
 		taken := false
 		for _, address := range defaultAddresses {
 			var same bool
-			if taken, same = probe(ctx, m, "tcp", address); same {
+			if taken, same = probeLocal(ctx, m, "tcp", address); same {
 				return &enroll.Local{Dir: m.Dir, Endpoint: "https://" + address}, ""
 			} else if taken {
 				break
@@ -124,7 +127,7 @@ func hasVariable(flag string) bool {
 // machine's directory has that machine's endpoint.
 func runsHere(ctx context.Context, m *enroll.Local) (same bool) {
 	if file, isFile := strings.CutPrefix(m.Endpoint, "unixs://"); isFile {
-		_, same = probe(ctx, m, "unix", file)
+		_, same = probeLocal(ctx, m, "unix", file)
 		return same
 	}
 	host, port, err := net.SplitHostPort(strings.TrimPrefix(m.Endpoint, "https://"))
@@ -133,7 +136,7 @@ func runsHere(ctx context.Context, m *enroll.Local) (same bool) {
 	}
 	ips, err := urls.Resolve(ctx, host)
 	if err == nil && !slices.ContainsFunc(ips, isElsewhere) {
-		_, same = probe(ctx, m, "tcp", net.JoinHostPort(ips[0], port))
+		_, same = probeLocal(ctx, m, "tcp", net.JoinHostPort(ips[0], port))
 	}
 	return same
 }
@@ -143,8 +146,8 @@ func isElsewhere(ip string) bool {
 	return !machine.Has(ip) && !net.ParseIP(ip).IsLoopback()
 }
 
-// probe reports whether something listens at an address, and whether it is the member.
-func probe(ctx context.Context, m *enroll.Local, network, address string) (listens, same bool) {
+// probeLocal reports whether something listens at an address, and whether it is the member.
+func probeLocal(ctx context.Context, m *enroll.Local, network, address string) (listens, same bool) {
 	conn, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return false, false
