@@ -29,7 +29,6 @@ import (
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/cluster/start/rollcall"
 	"pando/internal/cluster/status"
-	"pando/internal/cluster/takeover"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
 	"pando/internal/logging"
@@ -85,7 +84,7 @@ type parts struct {
 	// Set by buildGuard.
 	auth         *auth.Service
 	guard        *access.Guard
-	restrictions *takeover.Restrictions
+	restrictions *etcd3.Restrictions
 	budget       *budget.Budget
 	clients      *traffic.Table
 
@@ -304,7 +303,7 @@ func (p *parts) buildGuard() {
 		o.Vouches = new(enroll.Generations).Vouches
 	}
 	p.guard = access.New(o)
-	p.restrictions = &takeover.Restrictions{
+	p.restrictions = &etcd3.Restrictions{
 		Guard: p.guard, Member: m, Cluster: m.Compat, Config: cfg, TakenOver: bootstrap.WasTakenOver(cfg), Log: p.log,
 	}
 	limits := budgetOptions(cfg, p.log)

@@ -10,9 +10,9 @@ import (
 	"pando/config"
 	"pando/internal/api/ports"
 	"pando/internal/api/proxy"
+	"pando/internal/cluster/etcd3"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/discovery"
-	"pando/internal/cluster/takeover"
 	"pando/internal/host"
 	"pando/internal/host/fsys"
 	"pando/internal/network/envproxy"
@@ -61,7 +61,7 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	defer o.Started()
 	s.ports.Enforce(nil, nil)
 	if cfg.ClientTLS.CAAlone() {
-		takeover.ReportCAAlone(log, "", false)
+		etcd3.ReportCAAlone(log, "", false)
 	}
 	s.ports.ServeProxy(forwarder, streams)
 	s.onClose(func() { s.ports.ShutdownClients(s.drain) })

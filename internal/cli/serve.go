@@ -16,7 +16,7 @@ import (
 	"pando/config"
 	"pando/internal/backup/offsite"
 	"pando/internal/cli/process"
-	"pando/internal/cluster/takeover"
+	"pando/internal/cluster/etcd3"
 	"pando/internal/host"
 	"pando/internal/logging"
 	"pando/internal/monitoring/warnings"
@@ -36,7 +36,7 @@ func serve(p *program, args []string) int {
 		_, err = offsite.OfMember(cfg) // before the log repeats the settings
 	}
 	if err == nil {
-		err = takeover.CheckSettings(cfg)
+		err = etcd3.CheckSettings(cfg)
 	}
 	if err != nil {
 		return p.refuse(err)

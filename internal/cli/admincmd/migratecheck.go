@@ -21,7 +21,7 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/migrate"
 	"pando/internal/cli/session"
-	"pando/internal/cluster/takeover"
+	"pando/internal/cluster/etcd3"
 	"pando/internal/host/datadir"
 	"pando/internal/host/fsys"
 )
@@ -43,7 +43,7 @@ func MigrateCheck(f *flags.Set) session.Action {
 		}
 		cfg, refused := config.Parse(words)
 		if refused == nil && hasSettings { // the image's defaults say nothing about the service
-			refused = takeover.CheckPorts(cfg)
+			refused = etcd3.CheckPorts(cfg)
 		}
 		var facts migrate.Facts
 		asks := s.NamesEndpoints() || s.Variable("ENDPOINTS") != "" || len(words) == 0 && os.Getenv("ETCD_DATA_DIR") == ""

@@ -1,4 +1,4 @@
-package takeover
+package etcd3
 
 import (
 	"cmp"

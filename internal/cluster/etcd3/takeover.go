@@ -1,7 +1,4 @@
-// Package takeover keeps in force what etcd 3 enforced, from the first handshake of a member that has
-// taken its place until the log has a record of it (see access.Restriction). It does the same for
-// the restrictions with which a new cluster begins.
-package takeover
+package etcd3
 
 import (
 	"context"
@@ -16,8 +13,12 @@ import (
 	"pando/store/compat"
 )
 
-// Member is the member that may have been etcd. Any goroutine may call its methods.
-type Member interface {
+// This file keeps in force what etcd 3 enforced, from the first handshake of a member that has
+// taken its place until the log has a record of it (see access.Restriction). It does the same for
+// the restrictions with which a new cluster begins.
+
+// RestrictedMember is the member that may have been etcd. Any goroutine may call its methods.
+type RestrictedMember interface {
 	access.Member
 	MemberID() uint64
 	Record() store.Member
@@ -33,7 +34,7 @@ type Member interface {
 // Persist.
 type Restrictions struct {
 	*access.Guard
-	Member    Member
+	Member    RestrictedMember
 	Cluster   *compat.Cluster
 	Config    *config.Config
 	TakenOver bool // a directory of etcd 3 has been put aside here
