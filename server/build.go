@@ -33,11 +33,11 @@ import (
 	"pando/internal/host/datadir"
 	"pando/internal/logging"
 	"pando/internal/member"
-	"pando/internal/member/changes"
 	"pando/internal/member/clock"
 	"pando/internal/member/founding"
 	"pando/internal/member/housekeeping"
 	"pando/internal/member/machine"
+	"pando/internal/member/membership"
 	"pando/internal/member/outcome"
 	"pando/internal/member/peerconn"
 	"pando/internal/member/v3gate"
@@ -100,7 +100,7 @@ type parts struct {
 // core is a member that can also change the membership.
 type core struct {
 	*member.Member
-	*changes.Changes
+	*membership.Changes
 }
 
 // startMember returns when the ports are served. Requests for keys wait for open (open.go); those for the
@@ -243,7 +243,7 @@ func (p *parts) openLog() error {
 
 // connect starts the transport. It is the last step that can fail.
 func (p *parts) connect() error {
-	p.core = core{p.member, changes.New(p.member, p.peers, p.etcds)}
+	p.core = core{p.member, membership.NewChanges(p.member, p.peers, p.etcds)}
 	p.gate = v3gate.New(p.life, p.member, p.links, p.peers)
 	p.rollCall = rollcall.New(p.begin, p.core, p.links, p.peerClient(p.cfg), p.log)
 	p.earlier = rollcall.NewEarlierClusterWatch(p.begin, p.core, p.links.Strangers(), p.peerClient(p.cfg), p.log)

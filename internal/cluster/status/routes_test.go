@@ -12,7 +12,7 @@ import (
 )
 
 // TestRoutesOfRelease11 pins what the features that report to other members send. The tests of
-// packages changes, enroll and server have the other routes.
+// packages membership, enroll and server have the other routes.
 func TestRoutesOfRelease11(t *testing.T) {
 	m := inprocess.Serving(t)
 	r := reporterOf(t, m)

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/store"
 	"pando/store/compat"
 )
@@ -23,7 +23,7 @@ func (l *Links) routed() []store.Member {
 		switch i := slices.IndexFunc(members, func(m store.Member) bool { return m.ID == id }); {
 		case i < 0 && !view.Removed(id):
 			members = append(members, store.Member{ID: id, PeerURLs: d.found, Pando: compat.Own})
-		case i >= 0 && (slices.Equal(members[i].PeerURLs, d.listed) || slices.ContainsFunc(members[i].PeerURLs, address.IsUnknown)):
+		case i >= 0 && (slices.Equal(members[i].PeerURLs, d.listed) || slices.ContainsFunc(members[i].PeerURLs, membership.IsUnknownURL)):
 			members[i].PeerURLs = d.found
 		default:
 			delete(l.detours, id)

@@ -14,7 +14,7 @@ import (
 	"pando/config"
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/logging"
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/raft/transport"
@@ -162,7 +162,7 @@ func urlsOf(members []peer.Member) (urls []string) {
 	for _, m := range members {
 		urls = append(urls, m.PeerURLs...)
 	}
-	return slices.DeleteFunc(urls, address.IsUnknown)
+	return slices.DeleteFunc(urls, membership.IsUnknownURL)
 }
 
 // surveyWidely is survey, also of the members that the answers name.

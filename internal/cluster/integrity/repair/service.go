@@ -16,7 +16,7 @@ import (
 
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/host"
-	"pando/internal/member/changes"
+	"pando/internal/member/membership"
 	"pando/internal/member/verdict"
 	"pando/internal/network/peer"
 	"pando/internal/security/traffic"
@@ -36,9 +36,9 @@ type Member interface {
 	Answering(ctx context.Context) ([]uint64, error)
 	ReadBarrier(ctx context.Context) error
 	Do(ctx context.Context, c store.Command) (store.Result, error)
-	// RemoveMember and Replace are those of package changes.
+	// RemoveMember and Replace are those of package membership.
 	RemoveMember(ctx context.Context, id uint64) error
-	Replace(ctx context.Context, r changes.Replacement) error
+	Replace(ctx context.Context, r membership.Replacement) error
 }
 
 // Checker compares the members' data.
@@ -196,7 +196,7 @@ func (s *Service) answer(ctx context.Context, r rules.Request, from string) (got
 	if _, err := s.Member.Do(ctx, NoteVacancy(got.Vacancy)); err != nil {
 		return got, err
 	}
-	change := changes.Replacement{New: r.New, PeerURLs: old.PeerURLs, Standby: old.Standby}
+	change := membership.Replacement{New: r.New, PeerURLs: old.PeerURLs, Standby: old.Standby}
 	if got.Remove != 0 {
 		change.Old = []uint64{got.Remove}
 	}

@@ -15,7 +15,7 @@ import (
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/host"
-	"pando/internal/member/changes"
+	"pando/internal/member/membership"
 	"pando/internal/network/netaddr"
 	"pando/internal/network/peer"
 	"pando/internal/network/urls"
@@ -80,7 +80,7 @@ func (s *Service) addMember(ctx context.Context, a application, from string) (*w
 	defer cancel()
 	id := config.MemberID(a.PeerURLs, rand.Text())
 	place := &wirePlace{ClusterID: s.o.Member.ClusterID(), MemberID: id}
-	r := changes.Replacement{New: id, PeerURLs: a.PeerURLs, Vacated: func() error {
+	r := membership.Replacement{New: id, PeerURLs: a.PeerURLs, Vacated: func() error {
 		if place.Replaces != 0 {
 			old := peer.Member{ID: place.Replaces, Name: a.Name, PeerURLs: a.PeerURLs}
 			vacancy := rules.Vacancy{Old: old, New: id, Since: host.Now().UTC()}
@@ -98,10 +98,10 @@ func (s *Service) addMember(ctx context.Context, a application, from string) (*w
 		}
 	}
 	switch err := s.o.Member.Replace(ctx, r); {
-	case errors.Is(err, changes.ErrMemberAnswers):
+	case errors.Is(err, membership.ErrMemberAnswers):
 		return nil, refuse(http.StatusConflict, "the name %q or its address is in use: %s is running and answers. "+
 			"Give this machine another --name, or stop that member to replace it", a.Name, strings.Join(where, " or "))
-	case errors.Is(err, changes.ErrTooManyMembers):
+	case errors.Is(err, membership.ErrTooManyMembers):
 		return nil, refuse(http.StatusConflict, "%v", err)
 	case err != nil:
 		return nil, err

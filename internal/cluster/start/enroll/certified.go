@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/internal/network/netaddr"
 	"pando/internal/network/peer"
 	"pando/internal/security/ca"
@@ -51,7 +51,7 @@ func MemberClient(a *ca.Authority, s Setup) (*http.Client, error) {
 func IsListed(cfg *config.Config, replies []peer.Reply) bool {
 	machine, _ := netaddr.Read() // without addresses, the machine is not listed
 	return slices.ContainsFunc(replies, func(r peer.Reply) bool {
-		own := address.Choose(cfg, machine, address.URLs{}, []string{r.At}).Peer
+		own := membership.ChooseURLs(cfg, machine, membership.URLs{}, []string{r.At}).Peer
 		return slices.ContainsFunc(r.Members, func(m peer.Member) bool { return m.IsAt(own) })
 	})
 }

@@ -19,7 +19,7 @@ import (
 
 	"pando/config"
 	"pando/internal/host"
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/internal/network/endpoint"
 	"pando/internal/network/netaddr"
 	"pando/internal/network/peer"
@@ -133,7 +133,7 @@ func (j *joiner) join(ctx context.Context, cfg *config.Config) (*welcome, error)
 // right one answers: an address may have been given to another machine.
 func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, final bool, failures error) {
 	machine, unlisted := netaddr.Read()
-	own := address.Choose(cfg, machine, address.URLs{}, j.token.urls()).Peer
+	own := membership.ChooseURLs(cfg, machine, membership.URLs{}, j.token.urls()).Peer
 	if own == nil {
 		return nil, false, errors.Join(errors.New("this machine has no address yet"), unlisted)
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/internal/network/netaddr"
 	"pando/internal/security/ca"
 )
@@ -14,7 +14,7 @@ const maxFormer = 4
 
 // Location is where a member is.
 type Location struct {
-	address.URLs
+	membership.URLs
 	// Missing is an address in the peer URLs that the machine does not have now, or "".
 	Missing string
 	// Former are peer URLs that the member has left. If its disk is a copy, the original is there.
@@ -23,7 +23,7 @@ type Location struct {
 
 // Locate looks at the machine's addresses. listed are the member's URLs in the member list, and others
 // the peer URLs of the other members. The certificates and `pando env` fit the result when it returns.
-func (id *Identity) Locate(listed address.URLs, others []string) Location {
+func (id *Identity) Locate(listed membership.URLs, others []string) Location {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	cfg := id.start.Config
@@ -33,10 +33,10 @@ func (id *Identity) Locate(listed address.URLs, others []string) Location {
 			id.warnOfRenewal(err)
 		}
 	}
-	if listed.Peer == nil || slices.ContainsFunc(listed.Peer, address.IsUnknown) {
+	if listed.Peer == nil || slices.ContainsFunc(listed.Peer, membership.IsUnknownURL) {
 		listed.Peer = id.urls.Peer
 	}
-	id.urls = address.Choose(cfg, id.machine, listed, others)
+	id.urls = membership.ChooseURLs(cfg, id.machine, listed, others)
 	var former []string
 	for _, url := range slices.Concat(listed.Peer, strings.Split(id.state.Former, ",")) {
 		inUse := slices.Contains(slices.Concat(former, id.urls.Peer, others), url)
@@ -48,7 +48,7 @@ func (id *Identity) Locate(listed address.URLs, others []string) Location {
 	next.Endpoint = id.ports.LocalEndpoint(id.urls.Client)
 	next.PeerURLs, next.Former = strings.Join(listed.Peer, ","), strings.Join(former, ",")
 	id.remember(next)
-	return Location{id.urls, address.Missing(cfg, id.machine, id.urls.Peer), former}
+	return Location{id.urls, membership.MissingURLs(cfg, id.machine, id.urls.Peer), former}
 }
 
 // ClientURLs are those of the last call of Locate.

@@ -17,7 +17,7 @@ import (
 	"pando/config"
 	"pando/internal/host"
 	"pando/internal/host/fsys"
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/internal/network/netaddr"
 	"pando/internal/network/peer"
 	"pando/internal/security/ca"
@@ -54,7 +54,7 @@ type Identity struct {
 	mu      sync.Mutex // held while files in Dir are written, too
 	state   state
 	machine netaddr.Machine // as of the last call of Locate
-	urls    address.URLs    // likewise
+	urls    membership.URLs // likewise
 }
 
 // Open reads what earlier starts have left, and changes nothing.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/internal/network/netaddr"
 	"pando/internal/network/peer"
 	"pando/internal/security/ca"
@@ -36,7 +36,7 @@ func (id *Identity) Destination() (peerURLs []string, secret []byte) {
 		return nil, nil
 	}
 	machine, _ := netaddr.Read() // the flags may say enough
-	return address.Choose(id.start.Config, machine, address.URLs{}, id.TokenURLs()).Peer, id.token.Secret[:]
+	return membership.ChooseURLs(id.start.Config, machine, membership.URLs{}, id.TokenURLs()).Peer, id.token.Secret[:]
 }
 
 // CheckDestination returns the peer URLs in their usual form, if a joiner would be admitted with them.

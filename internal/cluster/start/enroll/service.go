@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/logging"
-	"pando/internal/member/changes"
+	"pando/internal/member/membership"
 	"pando/internal/monitoring/audit"
 	"pando/internal/network/peer"
 	"pando/internal/security/access"
@@ -38,8 +38,8 @@ type Member interface {
 	Guarded() <-chan struct{}
 	// FarBehind reports whether clients should no longer wait for Guarded.
 	FarBehind() bool
-	// Replace and RemoveIfSilent are those of package changes.
-	Replace(ctx context.Context, r changes.Replacement) error
+	// Replace and RemoveIfSilent are those of package membership.
+	Replace(ctx context.Context, r membership.Replacement) error
 	RemoveIfSilent(ctx context.Context, id uint64) error
 }
 

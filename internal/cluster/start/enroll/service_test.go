@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"pando/internal/member"
-	"pando/internal/member/changes"
+	"pando/internal/member/membership"
 	"pando/internal/network/peer"
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
@@ -30,8 +30,8 @@ func unsecured(t *testing.T) (*inprocess.Member, *Service, *Token) {
 	inprocess.Must(t, identity.Certify())
 	core := struct {
 		*member.Member
-		*changes.Changes
-	}{m.Member, changes.New(m.Member, m.Peers, nil)}
+		*membership.Changes
+	}{m.Member, membership.NewChanges(m.Member, m.Peers, nil)}
 	s := NewService(Options{Member: core, Identity: identity, Guard: access.New(access.Options{Member: m}), Logger: m.Log})
 	made, err := s.newToken(t.Context(), caller{auth.RootName, ca.OwnGeneration}, TokenRequest{TTL: 3600})
 	inprocess.Must(t, err)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/internal/network/peer"
 )
 
@@ -65,7 +65,7 @@ func (m *Monitor) callBack(ctx context.Context, g peer.Greeting) (found []peer.S
 		return nil, false
 	}
 	route := m.links.Routes()[g.Member]
-	urls := slices.DeleteFunc(slices.Concat(route, g.URLs), address.IsUnknown)
+	urls := slices.DeleteFunc(slices.Concat(route, g.URLs), membership.IsUnknownURL)
 	for _, r := range m.client.GreetAll(ctx, callBackTimeout, urls, peer.Greeting{}) {
 		if r.Member == g.Member && g.SameCluster(r.Identity) {
 			found = append(found, r.Sighting)

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/member/address"
+	"pando/internal/member/membership"
 	"pando/internal/network/peer"
 )
 
@@ -125,7 +125,7 @@ func (m *Monitor) greet(ctx context.Context, c *call, urls []string) (replies []
 	if !c.self.Active && !c.leaderless && !delaysWrites {
 		timeout *= 2
 	}
-	urls = slices.DeleteFunc(slices.Clone(urls), address.IsUnknown)
+	urls = slices.DeleteFunc(slices.Clone(urls), membership.IsUnknownURL)
 	for r := range peer.All(ctx, timeout, urls, func(ctx context.Context, url string) (peer.Reply, error) {
 		return m.client.Greet(ctx, url, c.greeting(url))
 	}) {

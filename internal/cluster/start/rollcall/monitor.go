@@ -15,8 +15,8 @@ import (
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/logging"
-	"pando/internal/member/address"
 	"pando/internal/member/founding"
+	"pando/internal/member/membership"
 	"pando/internal/network/admission"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
@@ -25,7 +25,7 @@ import (
 
 // Member is the member that a Monitor runs in. Any goroutine may call its methods.
 type Member interface {
-	address.Cluster
+	membership.Cluster
 	founding.Member
 	Voters() []uint64
 	Alone() bool
@@ -193,7 +193,7 @@ func (m *Monitor) locate() peer.Identity {
 		m.location.Peer = m.cfg.AdvertisePeer
 	}
 	if id := m.start.Identity; id != nil {
-		m.location = id.Locate(address.URLs{Peer: listed.PeerURLs, Client: listed.ClientURLs}, urlsOf(m.links.Routes()))
+		m.location = id.Locate(membership.URLs{Peer: listed.PeerURLs, Client: listed.ClientURLs}, urlsOf(m.links.Routes()))
 		m.report.missingAddress(m.location.Missing)
 	}
 	// A new address makes a new process ID, because a machine may be cloned with its memory.
@@ -339,7 +339,7 @@ func (m *Monitor) move(ctx context.Context, a answers, answeredAt []string) {
 	}
 	listed, _ := m.member.View().Member(a.Self.Member)
 	from, to := zap.Strings("from", listed.PeerURLs), zap.Strings("to", a.Self.URLs)
-	if err := address.Move(ctx, m.member, a.Self.Member, a.Self.URLs, answeredAt); err == nil {
+	if err := membership.MoveURLs(ctx, m.member, a.Self.Member, a.Self.URLs, answeredAt); err == nil {
 		m.movedTo = a.Self.URLs
 		m.log.Info("this member has moved, and the cluster has its new peer URLs", from, to)
 	} else if ctx.Err() == nil {

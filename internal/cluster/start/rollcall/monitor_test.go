@@ -9,7 +9,7 @@ import (
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/fsys"
 	"pando/internal/member"
-	"pando/internal/member/changes"
+	"pando/internal/member/membership"
 	"pando/internal/member/peerconn"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
@@ -22,8 +22,8 @@ func monitorOf(t *testing.T, m *inprocess.Member, hosts inprocess.Hosts) *Monito
 	inprocess.Must(t, err)
 	core := struct {
 		*member.Member
-		*changes.Changes
-	}{m.Member, changes.New(m.Member, m.Peers, nil)}
+		*membership.Changes
+	}{m.Member, membership.NewChanges(m.Member, m.Peers, nil)}
 	monitor := New(start, core, peerconn.New(m.Member, start.Mark), hosts.Client(), m.Log)
 	hosts[m.Config.Name+".invalid:2380"] = monitor
 	return monitor

@@ -1,8 +1,4 @@
-// Package address decides where a self-managed member is now, and tells its cluster.
-//
-//	choose.go  the URLs to advertise, from the settings, the member list and the machine
-//	move.go    puts them into the member list
-package address
+package membership
 
 import (
 	"cmp"
@@ -18,9 +14,9 @@ import (
 // URLs are what a member advertises.
 type URLs struct{ Peer, Client []string }
 
-// Choose returns the URLs to advertise. last are those that the cluster has, if any, and others are
+// ChooseURLs returns the URLs to advertise. last are those that the cluster has, if any, and others are
 // the peer URLs of the other members. Peer is empty if those could not reach a new member yet.
-func Choose(cfg *config.Config, machine netaddr.Machine, last URLs, others []string) URLs {
+func ChooseURLs(cfg *config.Config, machine netaddr.Machine, last URLs, others []string) URLs {
 	clients, peers, given := cfg.AdvertisePatterns()
 	c := chooser{cfg.ListenPeer, machine, netaddr.Hosts(others)}
 	now := URLs{Peer: netaddr.Fill(peers, c.follow(last.Peer)), Client: netaddr.Fill(clients, c.follow(last.Client))}
@@ -69,8 +65,8 @@ func (c chooser) outOfReach(urls []string) bool {
 	return len(slices.DeleteFunc(netaddr.Hosts(urls), netaddr.IsLoopback)) == 0 && slices.ContainsFunc(c.others, remote)
 }
 
-// Missing returns an address of the peer URLs that was the machine's and is not now, or "".
-func Missing(cfg *config.Config, machine netaddr.Machine, peerURLs []string) string {
+// MissingURLs returns an address of the peer URLs that was the machine's and is not now, or "".
+func MissingURLs(cfg *config.Config, machine netaddr.Machine, peerURLs []string) string {
 	_, patterns, _ := cfg.AdvertisePatterns()
 	for _, host := range netaddr.Hosts(peerURLs) {
 		if !isName(host) && !netaddr.IsLoopback(host) && !machine.Has(host) && !slices.Contains(netaddr.Hosts(patterns), host) {

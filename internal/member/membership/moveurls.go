@@ -1,4 +1,4 @@
-package address
+package membership
 
 import (
 	"context"
@@ -19,12 +19,12 @@ type Cluster interface {
 // URL twice and no member without one, so two members could not swap addresses otherwise.
 const unknownDomain = ".address-unknown.invalid"
 
-// IsUnknown reports whether a peer URL only stands in for an address that is not known.
-func IsUnknown(peerURL string) bool { return strings.Contains(peerURL, unknownDomain) }
+// IsUnknownURL reports whether a peer URL only stands in for an address that is not known.
+func IsUnknownURL(peerURL string) bool { return strings.Contains(peerURL, unknownDomain) }
 
-// Move gives a member new peer URLs. It takes those at which it has answered from other members.
+// MoveURLs gives a member new peer URLs. It takes those at which it has answered from other members.
 // Such a member finds that its own URLs are wrong, and moves in turn.
-func Move(ctx context.Context, c Cluster, id uint64, to, answeredAt []string) error {
+func MoveURLs(ctx context.Context, c Cluster, id uint64, to, answeredAt []string) error {
 	taken := func(url string) bool { return slices.Contains(to, url) && slices.Contains(answeredAt, url) }
 	for _, other := range c.View().Members() {
 		if other.ID == id || !slices.ContainsFunc(other.PeerURLs, taken) {

@@ -1,11 +1,4 @@
-// Package changes adds, promotes, updates and removes members. The leader carries out one change at
-// a time, and any other member hands a change over to it.
-//
-//	changes.go   what can be asked for
-//	handover.go  the way to the leader
-//	propose.go   the entry for a change, and why it is refused
-//	refusals.go  the refusals, and how they travel between members
-package changes
+package membership
 
 import (
 	"context"
@@ -43,8 +36,8 @@ type Changes struct {
 	etcd3 Etcd3
 }
 
-// New begins to answer the changes that other members hand over.
-func New(m *member.Member, peers peer.Network, etcd3 Etcd3) *Changes {
+// NewChanges begins to answer the changes that other members hand over.
+func NewChanges(m *member.Member, peers peer.Network, etcd3 Etcd3) *Changes {
 	cs := &Changes{m, peers, etcd3}
 	route.Handle(peers, cs.answer)
 	return cs

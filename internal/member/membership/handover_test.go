@@ -1,4 +1,4 @@
-package changes
+package membership
 
 import (
 	"context"
@@ -17,9 +17,9 @@ const membersPath = "/pando/members"
 // pair returns a leader, and the Changes of its follower.
 func pair(t *testing.T) (*inprocess.Member, *Changes) {
 	leader := inprocess.Serving(t)
-	New(leader.Member, leader.Peers, nil)
+	NewChanges(leader.Member, leader.Peers, nil)
 	follower := leader.Join(2)
-	return leader, New(follower.Member, follower.Peers, nil)
+	return leader, NewChanges(follower.Member, follower.Peers, nil)
 }
 
 func TestFollowerHandsOver(t *testing.T) {

@@ -1,4 +1,4 @@
-package changes
+package membership
 
 import (
 	"net/http"
@@ -17,7 +17,7 @@ func FuzzTakeChange(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	m := inprocess.Serving(f, "--request-timeout", "7s")
-	New(m.Member, m.Peers, nil)
+	NewChanges(m.Member, m.Peers, nil)
 	f.Fuzz(func(t *testing.T, body []byte) {
 		status, _ := m.Peers.Route(membersPath)(t.Context(), body)
 		if status < 200 || status > 599 {

@@ -1,4 +1,4 @@
-package address
+package membership
 
 import (
 	"net"
@@ -57,7 +57,7 @@ func TestChoose(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := Choose(cfg, machine(c.machine), URLs{at(c.last, "2380"), at(c.last, "2379")}, at(c.other, "2380"))
+		got := ChooseURLs(cfg, machine(c.machine), URLs{at(c.last, "2380"), at(c.last, "2379")}, at(c.other, "2380"))
 		if want := (URLs{at(c.peer, "2380"), at(c.client, "2379")}); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v, want %v", name, got, want)
 		}

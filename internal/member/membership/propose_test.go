@@ -1,4 +1,4 @@
-package changes
+package membership
 
 import (
 	"net/http"
@@ -10,7 +10,7 @@ import (
 
 func TestNoLearnerBesideOldEtcd(t *testing.T) {
 	m := inprocess.Serving(t)
-	cs := New(m.Member, m.Peers, nil)
+	cs := NewChanges(m.Member, m.Peers, nil)
 	m.Compat.Hear("3.3.25")
 	_, err := cs.AddStandby(t.Context(), inprocess.URLs(2))
 	inprocess.Refused(t, err, outcome.Conflict, "has no learners")
