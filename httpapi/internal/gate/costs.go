@@ -6,20 +6,20 @@ import (
 
 	"pando/httpapi/internal/wire"
 	"pando/internal/security/access"
-	"pando/internal/security/turns"
+	"pando/internal/security/budget"
 )
 
 // Enter waits for a place of a cost. user is the name that the client has proved, if any.
 func (g *Gate) Enter(r *http.Request, cost access.Cost, user string) (leave func(), err error) {
-	leave, err = g.Guard.Enter(r.Context(), cost, func() turns.Client {
+	leave, err = g.Guard.Enter(r.Context(), cost, func() budget.TurnClient {
 		who := CredentialsOf(r)
 		refusal := g.Guard.AllowRoot(r.Context(), who)
 		if user == "" && g.Guard.WasGuess(who.User, refusal) { // the wait tells whether it was right
 			g.RecordRefusal(r, g.Count(r, ""), nil, refusal)
 		}
-		return turns.Client{Address: who.From, User: user, Root: refusal == nil}
+		return budget.TurnClient{Address: who.From, User: user, Root: refusal == nil}
 	})
-	if !errors.Is(err, turns.ErrBusy) {
+	if !errors.Is(err, budget.ErrBusy) {
 		return leave, err
 	}
 	cause := wire.CauseTooMany
@@ -62,7 +62,7 @@ type placedWriter struct {
 // whilePlaced returns a writer that fails if its client has stalled, and another request needs the place.
 func (g *Gate) whilePlaced(w http.ResponseWriter, r *http.Request, cost access.Cost) placedWriter {
 	pinned, account := &pinnedWriter{ResponseWriter: w}, g.Budget.Account(r.Context())
-	abort := func() { account.CutOrAbort(turns.WhyAborted, r.RemoteAddr, pinned.abort) }
+	abort := func() { account.CutOrAbort(budget.WhyAborted, r.RemoteAddr, pinned.abort) }
 	return placedWriter{pinned, func() func() { return g.Guard.Writing(cost, abort) }}
 }
 

@@ -7,13 +7,13 @@ import (
 	"google.golang.org/grpc"
 
 	"pando/internal/security/access"
-	"pando/internal/security/turns"
+	"pando/internal/security/budget"
 )
 
 // enter waits for the place that the cost of a method needs.
 func (a *authorizer) enter(ctx context.Context, method string) (leave func(), err error) {
-	leave, err = a.options.Guard.Enter(ctx, access.CostOf(method), func() turns.Client {
-		client, users := turns.Client{Address: from(ctx)}, a.db.Auth()
+	leave, err = a.options.Guard.Enter(ctx, access.CostOf(method), func() budget.TurnClient {
+		client, users := budget.TurnClient{Address: from(ctx)}, a.db.Auth()
 		if who, err := a.callers.caller(ctx, users); err == nil && who.Username != "" {
 			client.User, client.Root = who.Username, isRoot(users, who) == nil
 		} else if a.options.Guard.Now().Need(access.V3, access.Server) == access.RootV2 {
@@ -21,7 +21,7 @@ func (a *authorizer) enter(ctx context.Context, method string) (leave func(), er
 		}
 		return client
 	})
-	if errors.Is(err, turns.ErrBusy) {
+	if errors.Is(err, budget.ErrBusy) {
 		err = busy(ctx)
 	}
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 	"pando/internal/network/httpconn"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
-	"pando/internal/security/turns"
 	"pando/store"
 	"pando/tree"
 )
@@ -105,7 +104,7 @@ func (b *blobs) send(blob []byte) error {
 	deadline := b.schedule.Next(len(blob), httpconn.PaceTimeout)
 	late := time.AfterFunc(time.Until(deadline), func() { b.account.Cut(tooSlow) })
 	defer late.Stop()
-	done := b.guard.Writing(access.Snapshot, func() { b.account.Cut(turns.WhyAborted) })
+	done := b.guard.Writing(access.Snapshot, func() { b.account.Cut(budget.WhyAborted) })
 	defer done()
 	return b.stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(max(b.left, 0)), Blob: blob, Version: Version})
 }

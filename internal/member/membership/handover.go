@@ -12,8 +12,8 @@ import (
 	"pando/internal/monitoring/audit"
 	"pando/internal/network/peer"
 	"pando/internal/security/access"
+	"pando/internal/security/budget"
 	"pando/internal/security/traffic"
-	"pando/internal/security/turns"
 	"pando/internal/wait"
 	"pando/raft"
 	"pando/raft/transport"
@@ -126,7 +126,7 @@ func (cs *Changes) handToLeader(ctx context.Context, leader uint64, c change) er
 		return nil
 	case status == http.StatusMisdirectedRequest, errors.Is(err, transport.ErrNoPeer): // the member list here is behind
 		return errMisdirected
-	case errors.Is(err, turns.ErrBusy):
+	case errors.Is(err, budget.ErrBusy):
 		return errTooManyChanges
 	case status == http.StatusPreconditionFailed:
 		return raft.ErrOvertaken

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"pando/internal/security/turns"
+	"pando/internal/security/budget"
 )
 
 // Each call takes a descriptor here, and one of the few connections of the other's peer port. So the
@@ -35,7 +35,7 @@ type lanes struct {
 }
 
 type lane struct {
-	queue *turns.Queue
+	queue *budget.Turns
 	calls int // under way or waiting
 }
 
@@ -45,7 +45,7 @@ func (ls *lanes) enter(ctx context.Context, to uint64, path string, places int) 
 	ls.mu.Lock()
 	l := ls.inUse[key]
 	if l == nil {
-		l = &lane{queue: turns.New(turns.Limit{Places: places, Waiting: maxWaiting})}
+		l = &lane{queue: budget.NewTurns(budget.TurnLimit{Places: places, Waiting: maxWaiting})}
 		ls.inUse[key] = l
 	}
 	l.calls++
@@ -57,7 +57,7 @@ func (ls *lanes) enter(ctx context.Context, to uint64, path string, places int) 
 			delete(ls.inUse, key)
 		}
 	}
-	free, err := l.queue.Enter(ctx, func() turns.Client { return turns.Client{} })
+	free, err := l.queue.Enter(ctx, func() budget.TurnClient { return budget.TurnClient{} })
 	if err != nil {
 		forget()
 		return nil, err

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"pando/internal/security/auth"
-	"pando/internal/security/turns"
+	"pando/internal/security/budget"
 )
 
 // Cost is what a request may take of a member. The zero Cost admits nobody.
@@ -49,7 +49,7 @@ const (
 )
 
 // limits are those of one member. docs/reference/limits.md shows them.
-var limits = [...]turns.Limit{
+var limits = [...]budget.TurnLimit{
 	Search:   {Places: 2, Waiting: 64},
 	Report:   {Places: 2, Waiting: 256},
 	List:     {Places: 8, Waiting: 1024},
@@ -71,8 +71,8 @@ func (c Cost) Free() bool { return c == Cheap || c == Logged || c == Login }
 // place when its answer begins, so that a slow reader keeps nobody waiting.
 func (c Cost) Streams() bool { return c == Profile || c == Query || c == Backup || c == Snapshot }
 
-// Enter is turns.Queue.Enter for the places of a cost. It comes after the check of rights.
-func (g *Guard) Enter(ctx context.Context, c Cost, identify func() turns.Client) (leave func(), err error) {
+// Enter is budget.Turns.Enter for the places of a cost. It comes after the check of rights.
+func (g *Guard) Enter(ctx context.Context, c Cost, identify func() budget.TurnClient) (leave func(), err error) {
 	if c.Free() {
 		return func() {}, nil
 	}
@@ -83,7 +83,7 @@ func (g *Guard) Enter(ctx context.Context, c Cost, identify func() turns.Client)
 	return g.queues[c].Enter(ctx, identify)
 }
 
-// Writing is turns.Queue.Writing for the places of a cost. Requests call it if c.Streams is true.
+// Writing is budget.Turns.Writing for the places of a cost. Requests call it if c.Streams is true.
 func (g *Guard) Writing(c Cost, abort func()) (done func()) { return g.queues[c].Writing(abort) }
 
 // AllowRoot admits a client that proves to be a root. Without passwords there is none.

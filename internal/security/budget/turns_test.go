@@ -1,4 +1,4 @@
-package turns
+package budget
 
 import (
 	"context"
@@ -19,13 +19,13 @@ func TestWhoseTurnItIs(t *testing.T) {
 		"xxxxxaaaaa": "-a a a a a",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			q, outcomes := New(Limit{Places: 1, Waiting: 4}), make(chan string, len(arrivals))
+			q, outcomes := NewTurns(TurnLimit{Places: 1, Waiting: 4}), make(chan string, len(arrivals))
 			first, _ := q.Enter(t.Context(), nil)
 			for name := range strings.SplitSeq(arrivals, "") {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				go func() {
-					leave, err := q.Enter(ctx, func() Client { return Client{User: name, Root: name == "R"} })
+					leave, err := q.Enter(ctx, func() TurnClient { return TurnClient{User: name, Root: name == "R"} })
 					switch err {
 					case nil:
 						outcomes <- name
@@ -54,9 +54,9 @@ func TestWhoseTurnItIs(t *testing.T) {
 }
 
 func TestAPlaceIsKeptForRoot(t *testing.T) {
-	q := New(Limit{Places: 1, ForRoot: 1})
+	q := NewTurns(TurnLimit{Places: 1, ForRoot: 1})
 	for i, want := range []error{nil, ErrBusy, nil, ErrBusy} {
-		if _, err := q.Enter(t.Context(), func() Client { return Client{Root: i >= 2} }); err != want {
+		if _, err := q.Enter(t.Context(), func() TurnClient { return TurnClient{Root: i >= 2} }); err != want {
 			t.Errorf("request %d: %v, want %v", i, err, want)
 		}
 	}

@@ -1,12 +1,4 @@
-// Package turns bounds how many requests do one kind of work at a time, and how many wait for it.
-//
-// It promises
-//   - that clients take turns, however many requests each has waiting;
-//   - that a root goes before all others, and that no flood of theirs keeps it out of the queue;
-//   - that a request leaves the queue when its context ends;
-//   - that a request whose client has stopped reading loses its place when another request needs it;
-//   - that a request beyond the queue is refused at once.
-package turns
+package budget
 
 import (
 	"context"
@@ -15,46 +7,55 @@ import (
 	"sync"
 )
 
+// This file bounds how many requests do one kind of work at a time, and how many wait for it.
+//
+// It promises
+//   - that clients take turns, however many requests each has waiting;
+//   - that a root goes before all others, and that no flood of theirs keeps it out of the queue;
+//   - that a request leaves the queue when its context ends;
+//   - that a request whose client has stopped reading loses its place when another request needs it;
+//   - that a request beyond the queue is refused at once.
+
 // ErrBusy says that a request got no place. Nothing was done for it.
 var ErrBusy = errors.New("too many requests")
 
-// Limit is how many requests work at a time, and how many more may wait.
-type Limit struct {
+// TurnLimit is how many requests work at a time, and how many more may wait.
+type TurnLimit struct {
 	Places, Waiting int
 	// ForRoot are further places, for work that lasts as long as its client likes.
 	ForRoot int
 }
 
-// Client is who makes a request. User and Root have been proved.
-type Client struct {
+// TurnClient is who makes a request. User and Root have been proved.
+type TurnClient struct {
 	Address, User string
 	Root          bool
 }
 
-// Queue hands out places. Any goroutine may use it.
-type Queue struct {
-	limit Limit
+// Turns hands out places. Any goroutine may use it.
+type Turns struct {
+	limit TurnLimit
 
 	mu      sync.Mutex
 	taken   int
-	waiting int      // 0 unless all places are taken
-	lines   []*line  // in the order of their turns; none is empty
-	stalled []*write // oldest first
+	waiting int          // 0 unless all places are taken
+	lines   []*turnLine  // in the order of their turns; none is empty
+	stalled []*turnWrite // oldest first
 }
 
-// line has the waiting requests of one client, oldest first. Whoever removes one sends it a
+// turnLine has the waiting requests of one client, oldest first. Whoever removes one sends it a
 // verdict, for which its channel has room.
-type line struct {
-	client   Client
+type turnLine struct {
+	client   TurnClient
 	requests []chan error
 }
 
-// New returns a Queue whose places are free.
-func New(l Limit) *Queue { return &Queue{limit: l} }
+// NewTurns returns a Queue whose places are free.
+func NewTurns(l TurnLimit) *Turns { return &Turns{limit: l} }
 
 // Enter waits for a place. It calls identify only if none is free, because that may check a
 // password. The caller calls leave at least once. The error is ErrBusy or that of ctx.
-func (q *Queue) Enter(ctx context.Context, identify func() Client) (leave func(), err error) {
+func (q *Turns) Enter(ctx context.Context, identify func() TurnClient) (leave func(), err error) {
 	q.mu.Lock()
 	placed := q.take(false)
 	q.mu.Unlock()
@@ -66,7 +67,7 @@ func (q *Queue) Enter(ctx context.Context, identify func() Client) (leave func()
 	return sync.OnceFunc(q.leave), nil
 }
 
-func (q *Queue) take(root bool) bool {
+func (q *Turns) take(root bool) bool {
 	if q.taken >= q.limit.Places+q.limit.ForRoot || q.taken >= q.limit.Places && !root {
 		return false
 	}
@@ -74,7 +75,7 @@ func (q *Queue) take(root bool) bool {
 	return true
 }
 
-func (q *Queue) await(ctx context.Context, who Client) error {
+func (q *Turns) await(ctx context.Context, who TurnClient) error {
 	verdict := make(chan error, 1)
 	if own := q.join(who, verdict); own != nil {
 		select {
@@ -93,16 +94,16 @@ func (q *Queue) await(ctx context.Context, who Client) error {
 
 // join adds a request to its client's line, and returns nil if it gets a place at once. A
 // full queue refuses the newest request of the longest line, and a root's only if no other waits.
-func (q *Queue) join(who Client, verdict chan error) *line {
+func (q *Turns) join(who TurnClient, verdict chan error) *turnLine {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.take(who.Root) {
 		verdict <- nil
 		return nil
 	}
-	i := slices.IndexFunc(q.lines, func(l *line) bool { return l.client == who })
+	i := slices.IndexFunc(q.lines, func(l *turnLine) bool { return l.client == who })
 	if i < 0 {
-		i, q.lines = len(q.lines), append(q.lines, &line{client: who})
+		i, q.lines = len(q.lines), append(q.lines, &turnLine{client: who})
 	}
 	own := q.lines[i]
 	own.requests = append(own.requests, verdict)
@@ -121,7 +122,7 @@ func (q *Queue) join(who Client, verdict chan error) *line {
 	return own
 }
 
-func (l *line) yieldsTo(other *line) bool {
+func (l *turnLine) yieldsTo(other *turnLine) bool {
 	if l.client.Root != other.client.Root {
 		return other.client.Root
 	}
@@ -129,20 +130,20 @@ func (l *line) yieldsTo(other *line) bool {
 }
 
 // decide ends the wait of a line's i-th request.
-func (q *Queue) decide(l *line, i int, verdict error) {
+func (q *Turns) decide(l *turnLine, i int, verdict error) {
 	l.requests[i] <- verdict
 	q.waiting--
 	if l.requests = slices.Delete(l.requests, i, i+1); len(l.requests) == 0 {
-		q.lines = slices.DeleteFunc(q.lines, func(other *line) bool { return other == l })
+		q.lines = slices.DeleteFunc(q.lines, func(other *turnLine) bool { return other == l })
 	}
 }
 
 // leave passes a place on to the next client, whose line goes to the back.
-func (q *Queue) leave() {
+func (q *Turns) leave() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.taken--
-	i := max(0, slices.IndexFunc(q.lines, func(l *line) bool { return l.client.Root }))
+	i := max(0, slices.IndexFunc(q.lines, func(l *turnLine) bool { return l.client.Root }))
 	if q.waiting == 0 || !q.take(q.lines[i].client.Root) {
 		return
 	}
