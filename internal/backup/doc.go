@@ -20,4 +20,8 @@
 //	forward.go       applying later entries to a backup
 //	log.go           the log as text; logv3.go has the v3 requests, logfilter.go finds a key's writes
 //	durably.go       files that are whole or absent
+//	scratch.go       a place for working copies
+//
+// The packages below this folder serve a running member: autobackup writes scheduled backups, offsite
+// keeps backups in a bucket, and past keeps earlier states for an undo.
 package backup

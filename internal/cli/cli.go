@@ -1,7 +1,8 @@
-// Package cli is the program as it is typed at a shell: the server, and the sub-commands beside it.
+// Package cli is the command line: it decides what the words after `pando` mean, and runs that.
 //
-// Main finds the sub-command in one table, from which the help is made, or leaves it to the client (package clientcmd), which has a
-// table of its own. Whatever is in neither is taken for the server's flags, as etcd takes them.
+// Main looks for a command in its own table, which has `serve` and the other commands that are no
+// clients of the keys. It leaves the client's commands to package clientcmd, which has a table too.
+// Words that are in neither table are the server's flags, as in etcd.
 package cli
 
 import (

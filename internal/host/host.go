@@ -1,7 +1,8 @@
 //go:build !faults
 
-// Package host is the disk and the clock of the machine. With the build tag faults it has
-// faults.go instead, where a test can make the disk slow, full or broken, and set the clock.
+// Package host is the machine: its disk, clock, processors, memory and network. With the build tag
+// faults it has faults.go instead of this file, where a test can make the disk slow, full or
+// broken, and set the clock.
 package host
 
 import (

@@ -14,8 +14,8 @@ import (
 // key's value, a password, a token or a query string. Lines with equal messages form one entry,
 // even if their fields differ, so a name that tells two events apart belongs in the message.
 //
-// Lines with the mark Clients are also told apart by their client. They name it in the fields user
-// or certificate, and from, remote or address. An INFO line with Keep and Clients is an expiry,
+// Lines with the field MarkClients are also told apart by their client. They name it in the fields user
+// or certificate, and from, remote or address. An INFO line with MarkKeep and MarkClients is an expiry,
 // which has the field key or keys.
 
 // The marks can be combined, and can be given to Logger.With.
@@ -24,7 +24,7 @@ var (
 	MarkKeep = mark("keep")
 	// MarkRoutine lists an INFO line that a healthy cluster logs too, such as a start or an election.
 	// Plain `pando status` prints no list if it would have only such lines. Unless the line is also
-	// marked Clients, anybody may read it while the member waits for its first leader.
+	// marked MarkClients, anybody may read it while the member waits for its first leader.
 	MarkRoutine = mark("routine")
 	// MarkClients is for a line about clients and keys, and for any line that a stranger can cause.
 	// These lines have their own list, so that they cannot push out the lines about members.

@@ -18,7 +18,7 @@ type SlowLog struct {
 	lines Limiter
 }
 
-// NewSlowLog returns a Log for requests that take that long, 0 for none.
+// NewSlowLog returns a SlowLog for requests that take that long, 0 for none.
 func NewSlowLog(after time.Duration, log *zap.Logger) *SlowLog {
 	return &SlowLog{after: after, log: log, lines: Limiter{PerMinute: slowLinesPerMinute}}
 }

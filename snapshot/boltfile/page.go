@@ -1,6 +1,6 @@
-// Package boltfile reads the pages of a bbolt file where bbolt cannot be asked: in a file that may be
-// damaged, and in one that another process has locked. No other package knows their layout, which is,
-// with sizes in bytes:
+// Package boltfile checks, copies and seals the v3 database, snap/db. It reads the file's pages where
+// bbolt cannot be asked: in a file that may be damaged, and in a file that another process has locked.
+// No other package knows their layout, which is, with sizes in bytes:
 //
 //	header          ID 8, kind 2, elements 2, further pages 4
 //	meta            magic 4, version 4, page size 4, flags 4, root bucket 16, free list 8, pages 8,
@@ -14,10 +14,12 @@
 //
 // # Files
 //
-//	page.go   the layout
-//	check.go  finding damage at which bbolt would end the process
-//	cycle.go  finding pages that point to each other, quickly
-//	live.go   reading beside a process that commits
+//	page.go      the layout
+//	check.go     finding damage at which bbolt would end the process
+//	cycle.go     finding pages that point to each other, quickly
+//	live.go      reading beside a process that commits
+//	livecopy.go  copying the database of a server that is running
+//	seal.go      checksums of all records
 package boltfile
 
 import (

@@ -21,7 +21,7 @@ import (
 // A seal counts only if the file's last transaction has written it. A commit by etcd or an earlier
 // release makes it void, and their defragmentation drops it.
 
-// Seal are the two checksums.
+// Seal has the two checksums.
 type Seal struct{ Keys, Rest uint32 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -65,7 +65,7 @@ func ParseSeal(transaction, ofMeta, ofKey uint64) (s Seal, valid bool) {
 	return Seal{Keys: uint32(ofKey), Rest: uint32(ofMeta)}, ofMeta != 0 && uint32(ofMeta>>32) == uint32(transaction)
 }
 
-// ReadSeal is Parse for a read transaction.
+// ReadSeal is ParseSeal for a read transaction.
 func ReadSeal(tx *bolt.Tx) (s Seal, valid bool) {
 	sequence := func(name []byte) uint64 {
 		if b := tx.Bucket(name); b != nil {

@@ -18,10 +18,7 @@ var mayImport = map[string][]string{
 	"ttl":          {},
 	"eventhistory": {},
 	"store":        {"eventhistory", "store/jsonstring", "tree", "ttl"},
-	"client": {
-		"internal/network/endpoint", "internal/network/endpoint", "internal/network/endpoint/identity", "internal/network/endpoint",
-		"internal/network/endpoint", "internal/network/endpoint", "internal/wait", "internal/network/urls",
-	},
+	"client":       {"internal/network/endpoint", "internal/network/endpoint/identity", "internal/network/urls", "internal/wait"},
 }
 
 // productImports yields each file of the product with each package of ours that it imports.

@@ -17,17 +17,20 @@ var rooms = map[string]map[string][]string{
 		"wire":    {},
 	},
 	"internal/cli": {
+		"clientcmd": commandImports("keycmd", "treecmd", "admincmd", "backupcmd", "etcdctl3", "undo"),
+
 		"keycmd":    commandImports("job", "v3file"),
 		"treecmd":   commandImports("backupcmd", "keyfile", "spill", "undo", "v3file"),
 		"admincmd":  commandImports("migrate", "survey", "undo"),
 		"backupcmd": commandImports("undo"),
 
-		"session": {"console", "exit", "flags", "keyspace", "localmember", "tlsvars", "undo", "v3conn"},
-		"console": {"keyspace", "output"},
+		"session": {"console", "exit", "flags", "keyspace", "undo", "v3conn"},
+		"console": {"keyspace"},
 		"flags":   {"undo"},
 		"exit":    {"v3conn"},
 
-		"etcdctl3": {"localmember", "tlsvars"},
+		"bench":    {"flags"},
+		"etcdctl3": {"session"},
 		"keyfile":  {"spill"},
 		"keyspace": {"spill", "v3conn"},
 		"migrate":  {"keyspace", "v3conn"},
@@ -39,7 +42,7 @@ var rooms = map[string]map[string][]string{
 
 // commandImports adds the rooms that every command may import.
 func commandImports(own ...string) []string {
-	return append(own, "session", "console", "flags", "exit", "keyspace", "output", "v3conn")
+	return append(own, "session", "console", "flags", "exit", "keyspace", "v3conn")
 }
 
 // roomOf returns the room of a folder in which a package lies, or "" if the package lies elsewhere.

@@ -17,6 +17,7 @@
 //	gone.go       tells a handler that has waited whether its client is still there
 //	header.go     the lines of a response's head
 //	instant.go    GETs that follow each other take two system calls, not three
+//	inbox.go      the listener from which net/http gets the other connections
 //	unread.go     a read that tells whether the socket is empty
 //
 // # The way of a watch

@@ -12,7 +12,7 @@ type Inbox struct {
 	once   sync.Once
 }
 
-// NewInbox returns an open Listener.
+// NewInbox returns an open Inbox.
 func NewInbox() *Inbox {
 	return &Inbox{conns: make(chan net.Conn), closed: make(chan struct{})}
 }

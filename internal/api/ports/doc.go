@@ -22,6 +22,7 @@
 //	secureport.go  which server gets a client's TLS connection
 //	records.go     sends the TLS records of a long gRPC answer together
 //	grpc.go        hands connections without TLS to the gRPC server
+//	sniff.go       whether a connection carries only gRPC
 //	waiting.go     the client port of a member that waits for its repair
 //	browser.go     keeps the pages of other sites away
 package ports

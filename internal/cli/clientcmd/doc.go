@@ -4,5 +4,5 @@
 //
 // The package owns the table of commands, and the code that has to know all commands: dispatch, help,
 // completion, and the advice after an error. The commands themselves are functions in the packages
-// keycmd, treecmd, admincmd and backupcmd below internal/cli.
+// keycmd, treecmd, admincmd and backupcmd beside this package.
 package clientcmd

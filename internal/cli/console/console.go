@@ -1,6 +1,6 @@
 // Package console owns a command's standard output and standard error: results, warnings and progress
 // bars. It keeps stored text from controlling a terminal, and passwords in URLs out of messages. It
-// reads no input, and opens no connection.
+// reads no input, and opens no connection. output.go has the formats of the flag --output.
 package console
 
 import (

@@ -11,7 +11,7 @@ import (
 	"pando/internal/monitoring/audit"
 )
 
-// This file is the flag --output of all commands. A command passes each result to Format.Print,
+// This file has the flag --output of all commands. A command passes each result to Format.Print,
 // both as a value and as text. In JSON a result is one line on standard output, and a Failure is the
 // last line on standard error.
 

@@ -1,6 +1,7 @@
 // Package session gives a command its way to the cluster. It owns the global flags and their variables,
 // standard input, --total-timeout, and the diagnosis of a failed connection. It connects only when a
-// command asks, prints only to its console, and imports no command.
+// command asks, prints only to its console, and imports no command. Both clients use localmember.go to find
+// the member on this machine, and tlsvars.go to fall back on each other's TLS variables.
 package session
 
 import (

@@ -1,4 +1,5 @@
-// Package etcd3 has what is special while Pando runs in one cluster with etcd 3.2 to 3.5.
+// Package etcd3 has what is special when Pando takes the place of etcd 3, and while it runs in one
+// cluster with etcd 3.2 to 3.5.
 //
 // The protocol between members is etcd's anyway. The danger is an entry that two members carry out
 // differently, so a cluster that may have such members is "beside etcd 3" (store.View.BesideEtcd3),
@@ -24,4 +25,6 @@
 //	hashes.go   comparing the keys with those of the etcds
 //	migration.go  the flag, and what a member checks while it is there
 //	status.go   who runs what, and when the flag may end
+//	takeover.go  the restrictions that stay in force after a takeover
+//	settings.go  the settings with which a takeover is refused
 package etcd3

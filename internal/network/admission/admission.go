@@ -1,5 +1,5 @@
-// Package admission decides whose raft messages a member takes. It does no I/O, so the
-// transport and the simulated networks of the tests apply the same rule.
+// Package admission decides whose raft messages and whose responses a member takes. It does no I/O,
+// so the transport and the simulated networks of the tests apply the same rule.
 //
 // A member takes the messages of the members that it knows. That is not enough for one that was
 // away while others joined: the leader, or the only possible candidate, may be among those. So a

@@ -7,7 +7,7 @@ import (
 )
 
 // This file decides whether a response comes from a member of this cluster. Any server may have a
-// member's address, so a member asks this package before it acts on what a peer URL has said.
+// member's address, so a member calls CheckResponder before it acts on what a peer URL has said.
 //
 // etcd and every release of Pando name their cluster in the responses to raft's requests, to a peer.Route
 // and to /members. The check guards against accidents. Only peer TLS guards against a forger.

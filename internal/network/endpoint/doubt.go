@@ -8,7 +8,7 @@ import (
 
 // This file marks the errors of writes that may have been carried out, in either API.
 
-// ErrInDoubt matches each error that Mark returns.
+// ErrInDoubt matches each error that MarkInDoubt returns.
 var ErrInDoubt = errors.New("it is unknown whether the write was carried out")
 
 type inDoubt struct{ error }
@@ -17,7 +17,7 @@ func (m inDoubt) Unwrap() []error { return []error{m.error, ErrInDoubt} }
 
 type doubtKey struct{}
 
-// MarkInDoubt returns an error that matches both err and Err. It keeps the text of err, which scripts for
+// MarkInDoubt returns an error that matches both err and ErrInDoubt. It keeps the text of err, which scripts for
 // etcd's client compare. ctx is the context of the write.
 func MarkInDoubt(ctx context.Context, err error) error {
 	if seen, ok := ctx.Value(doubtKey{}).(*atomic.Bool); ok {

@@ -1,6 +1,3 @@
-// Package endpoint is how Pando's own commands reach a member's client port. An endpoint is
-// http://HOST:PORT, https://HOST:PORT, unix://FILE or unixs://FILE, and a request's URL is an endpoint
-// followed by a route. Package identity checks who answers at an advertised one.
 package endpoint
 
 import (

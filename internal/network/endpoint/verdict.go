@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// This file is the one rule for what a response proves. Package client, the v3 connection,
+// This file has the one rule for what a response proves. Package client, the v3 connection,
 // the proxy and the commands all follow it.
 //
 // A gateway between a client and a member may respond in the member's place, even after it has passed

@@ -28,7 +28,7 @@ func ForceFailover(header http.Header, r *http.Request) {
 	}
 }
 
-// FailoverGateway applies Force to the refusals of the v3 API's JSON gateway, while elsewhere returns true.
+// FailoverGateway applies ForceFailover to the refusals of the v3 API's JSON gateway, while elsewhere returns true.
 func FailoverGateway(gateway http.Handler, elsewhere func() bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost && ignoresRefusals(r) {

@@ -9,9 +9,9 @@ import "time"
 // that were written earlier earn the client the time that it needs to read them.
 
 const (
-	// PacePiece is how many bytes a client has to read in each Timeout, on average.
+	// PacePiece is how many bytes a client has to read in each PaceTimeout, on average.
 	PacePiece = 32 << 10
-	// PaceTimeout is the time for a Piece. No write gets less.
+	// PaceTimeout is the time for a PacePiece. No write gets less.
 	PaceTimeout = 30 * time.Second
 	// MaxSavedTimeouts is how many timeouts a client can save up. It bounds the wait for a client that has
 	// stopped reading. It has to cover a proxy, whose receive buffer frees half a megabyte at a time.
@@ -21,7 +21,7 @@ const (
 	MaxUnsent = 2 * PacePiece
 )
 
-// Pace gives the writes of one response their deadlines. The zero Schedule is ready for use.
+// Pace gives the writes of one response their deadlines. The zero Pace is ready for use.
 type Pace struct {
 	due time.Time // when the slowest acceptable client has read all bytes so far
 }

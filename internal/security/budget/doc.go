@@ -1,8 +1,8 @@
 // Package budget bounds what all clients of a member hold together, whichever API they use: memory
-// for requests and answers, streams, and watches.
+// for requests and answers, streams, watches, and turns at costly work.
 //
 // A member has one Budget. Each connection has an Account, and each request charges its memory to
-// a Hold of that account. Nothing here waits: a charge is granted, or refused with a *Refusal that
+// a Hold of that account. A charge never waits: it is granted, or refused with a *Refusal that
 // names the flag to raise. Any goroutine may call any method.
 //
 // Four rules keep a greedy or suspended client from locking the others out:
@@ -22,4 +22,6 @@
 //	hold.go     a request's memory
 //	heap.go     the room that the rest of the process leaves
 //	pin.go      old states that slow readers keep
+//	turns.go    the queue for costly work
+//	stalls.go   a turn whose client has stopped reading
 package budget

@@ -50,7 +50,7 @@ type turnLine struct {
 	requests []chan error
 }
 
-// NewTurns returns a Queue whose places are free.
+// NewTurns returns Turns whose places are free.
 func NewTurns(l TurnLimit) *Turns { return &Turns{limit: l} }
 
 // Enter waits for a place. It calls identify only if none is free, because that may check a
