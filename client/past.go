@@ -85,12 +85,14 @@ type Moment struct {
 // Moment finds the state at a time, or the present one. It needs no login, and works where the v2
 // API is off.
 func (c *Client) Moment(ctx context.Context, at At, dir string) (m Moment, err error) {
-	err = c.askPast(ctx, "/v2/past", at, url.Values{"dir": {dir}}, &m)
+	err = c.askPast(ctx, momentPath, at, url.Values{"dir": {dir}}, &m)
 	if err == nil && m.Revision == 0 && at != (At{}) { // to the v3 API that would be the present
 		err = fmt.Errorf("%s: %w", urls.WithoutPassword(c.Endpoints()[0]), ErrNoPast)
 	}
 	return m, err
 }
+
+const momentPath = "/v2/past"
 
 // replayTime is how long a member may take to begin an answer about the past.
 const replayTime = time.Minute
@@ -102,6 +104,11 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 		query.Set(at.name, at.value)
 	}
 	r := request{method: http.MethodGet, path: path, query: query, patience: replayTime}
+	// Any member knows the present moment at once, so no hung or absent member may hold that up.
+	anyMember := path == momentPath && at == (At{})
+	if anyMember {
+		r.patience = 0
+	}
 	var furthest *Error
 	var unable, absent error
 	var failures []error
@@ -113,6 +120,8 @@ func (c *Client) askPast(ctx context.Context, path string, at At, query url.Valu
 		switch refused, _ := errors.AsType[*Error](err); {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case errors.Is(err, ErrNoPast) && anyMember:
+			return err
 		case errors.Is(err, ErrNoPast):
 			unable = err
 		case err == nil, IsRefusal(err) && refused.Code != CodeCleared:

@@ -1,12 +1,15 @@
 package client
 
 import (
+	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestSecondDefaultPortIsNoAbsentMember(t *testing.T) {
@@ -33,5 +36,26 @@ func TestSecondDefaultPortIsNoAbsentMember(t *testing.T) {
 	DefaultEndpoints = slices.Clone(endpoints)
 	if blamesAMember() {
 		t.Error("a default port is taken for a member")
+	}
+}
+
+// Commands such as export and cp ask for the present moment, so that question must not need all members.
+func TestPresentMomentNeedsOneMember(t *testing.T) {
+	etcd := httptest.NewServer(http.NotFoundHandler())
+	defer etcd.Close()
+	hung := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer hung.Close()
+	down := "unix://" + t.TempDir() + "/none"
+	for _, endpoints := range [][]string{{etcd.URL, down}, {down, etcd.URL}, {hung.URL, etcd.URL}} {
+		c, err := New(Config{Endpoints: endpoints, Timeout: time.Second})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), replayTime/4)
+		_, err = c.Moment(ctx, At{}, "/app")
+		cancel()
+		if !errors.Is(err, ErrNoPast) {
+			t.Errorf("%v: got %v, want ErrNoPast", endpoints, err)
+		}
 	}
 }
