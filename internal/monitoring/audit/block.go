@@ -62,14 +62,14 @@ func (b *block) appendTo(data []byte) []byte {
 	return data
 }
 
-// decodeBlocks returns the intact blocks of a file. An incomplete one at the end is no damage: it may
-// be being written.
-func decodeBlocks(data []byte) (blocks []block, damaged bool) {
+// decodeBlocks returns the intact blocks of a part of a file, and how many bytes at its end are no
+// complete block. These are no damage: the block may continue in the next part, or is being written.
+func decodeBlocks(data []byte) (blocks []block, rest int, damaged bool) {
 	for text := string(data); len(data) >= blockPrefix; {
 		size, sum := int64(binary.LittleEndian.Uint32(data)), binary.LittleEndian.Uint32(data[4:])
 		end := blockPrefix + size
 		if end > int64(len(data)) {
-			return blocks, damaged || size > 2*maxBlock
+			return blocks, len(data), damaged || size > 2*maxBlock
 		}
 		d := decoder{rest: text[blockPrefix:end]}
 		var b block
@@ -83,5 +83,5 @@ func decodeBlocks(data []byte) (blocks []block, damaged bool) {
 		}
 		data, text = data[end:], text[end:]
 	}
-	return blocks, damaged
+	return blocks, len(data), damaged
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,8 +15,10 @@ import (
 )
 
 const (
-	// maxFile is the size from which on the next file begins. A query reads whole files.
+	// maxFile is the size from which on the next file begins.
 	maxFile = 1 << 20
+	// readBytes is how much of a file a query reads at a time. Any intact block fits.
+	readBytes = 4 * maxBlock
 	// diskBlock is what a file counts as at least.
 	diskBlock = 4096
 	// nameFormat has the track, a serial number, and the position after which the file begins.
@@ -43,6 +44,40 @@ type file struct {
 	serial uint64
 	from   Position
 	size   int64
+	marks  *marks
+}
+
+// marks are the places in a file that queries have passed, so that a later page can begin near its
+// first record. Any goroutine may use them.
+type marks struct {
+	mu  sync.Mutex
+	all []mark // in order
+}
+
+// mark says that the blocks before an offset are intact, and have no record after a position.
+type mark struct {
+	offset int64
+	last   Position
+}
+
+// before returns the last mark that skips no record after a position.
+func (m *marks) before(after Position) mark {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, each := range slices.Backward(m.all) {
+		if !after.before(each.last) {
+			return each
+		}
+	}
+	return mark{}
+}
+
+func (m *marks) add(next mark) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.all) == 0 || m.all[len(m.all)-1].offset < next.offset {
+		m.all = append(m.all, next)
+	}
 }
 
 func newFiles(disk fsys.FS, dir, track string, budget int64) *files {
@@ -61,7 +96,7 @@ func (f *files) find(last uint64) error {
 		return nil
 	}
 	for _, e := range entries {
-		var found file
+		found := file{marks: &marks{}}
 		_, bad := fmt.Sscanf(e.Name(), f.track+"-%d-%d-%d.audit", &found.serial, &found.from.Entry, &found.from.Seq)
 		found.from.Seq--
 		if bad != nil || filepath.Base(f.path(found)) != e.Name() {
@@ -90,23 +125,43 @@ func (f *files) forgot(now int64) int64 {
 	if len(all) == 0 || all[0].serial == 0 {
 		return 0
 	}
-	if blocks, _ := f.read(all[0]); len(blocks) > 0 {
-		return cmp.Or(blocks[0].Began, blocks[0].Ended)
-	}
+	f.read(all[0], Position{}, func(blocks []block) bool {
+		now = cmp.Or(blocks[0].Began, blocks[0].Ended)
+		return false
+	})
 	return now
 }
 
-// read returns the intact blocks of a file. One that has just been removed has none.
-func (f *files) read(from file) (blocks []block, damaged bool) {
+// read passes the intact blocks of a file to visit, some at a time, until visit returns false. It may
+// skip the blocks up to the position after. A file that has just been removed has no blocks.
+func (f *files) read(from file, after Position, visit func([]block) bool) (damaged bool) {
 	in, err := f.fs.OpenFile(f.path(from), os.O_RDONLY, 0)
 	if err != nil {
-		return nil, !errors.Is(err, fs.ErrNotExist)
+		return !errors.Is(err, fs.ErrNotExist)
 	}
 	defer in.Close()
-	data := make([]byte, min(from.size, 2*maxFile))
-	n, err := io.ReadFull(in, data)
-	blocks, damaged = decodeBlocks(data[:n])
-	return blocks, damaged || err != nil
+	at, size := from.marks.before(after), min(from.size, 2*maxFile)
+	buffer := make([]byte, min(size, readBytes))
+	for at.offset < size {
+		part := buffer[:min(size-at.offset, readBytes)]
+		n, err := in.ReadAt(part, at.offset)
+		blocks, rest, bad := decodeBlocks(part[:n])
+		damaged = damaged || bad || err != nil
+		if rest == n {
+			break
+		}
+		at.offset += int64(n - rest)
+		for _, b := range blocks {
+			at.last = later(at.last, b.To)
+		}
+		if n == readBytes && !damaged {
+			from.marks.add(at)
+		}
+		if len(blocks) > 0 && !visit(blocks) {
+			break
+		}
+	}
+	return damaged
 }
 
 // append writes blocks, without a sync. After an error it returns those that are lost.
@@ -150,7 +205,7 @@ func (f *files) begin(from Position) error {
 	if err := f.leave(); err != nil {
 		return err
 	}
-	next := file{from: from}
+	next := file{from: from, marks: &marks{}}
 	if len(f.all) > 0 {
 		next.serial = f.all[len(f.all)-1].serial + 1
 	}

@@ -21,8 +21,15 @@ func (c *Cluster) History(ctx context.Context, query Query, emit func(Line) erro
 	q, end := c.beginHistory(query)
 	defer end()
 	m := c.newMerge(q)
-	if err := c.search(ctx, q, m, emit); err != nil {
-		return nil, err
+	for q.After.before(q.UpTo) {
+		next, err := c.askForPages(ctx, q, m)
+		if err != nil {
+			return nil, err
+		}
+		if err := m.add(next, emit); err != nil {
+			return nil, err
+		}
+		q.After = next.reached
 	}
 	return m.finish(q.UpTo), nil
 }
@@ -38,28 +45,26 @@ func (c *Cluster) beginHistory(query Query) (q question, end func()) {
 	return q, end
 }
 
-// search emits the records that a question asks for, page by page.
-func (c *Cluster) search(ctx context.Context, q question, m *merge, emit func(Line) error) (err error) {
-	for err == nil && q.After.before(q.UpTo) {
-		q.After, err = c.searchPage(ctx, q, m, emit)
-	}
-	return err
+// pages are the members' replies to one question.
+type pages struct {
+	replies []reply
+	reached Position // by all of them
 }
 
-// searchPage emits the records of one page. It leaves out the members that have failed to send an
-// earlier page.
-func (c *Cluster) searchPage(ctx context.Context, q question, m *merge, emit func(Line) error) (reached Position, err error) {
+// askForPages leaves out the members that have failed to send an earlier page.
+func (c *Cluster) askForPages(ctx context.Context, q question, m *merge) (pages, error) {
 	members := slices.DeleteFunc(c.everybody(m.names), func(id uint64) bool { return m.silent[id] })
-	replies := m.usable(c.askAll(ctx, members, q), q.After)
-	if err := ctx.Err(); err != nil {
-		return q.After, err
+	p := pages{m.usable(c.askAll(ctx, members, q), q.After), q.UpTo}
+	for _, r := range p.replies {
+		p.reached = earlier(p.reached, r.Page.Reached)
 	}
-	reached = q.UpTo
-	for _, r := range replies {
-		reached = earlier(reached, r.Page.Reached)
-	}
-	m.cover(replies, reached)
-	return reached, m.emit(replies, reached, emit)
+	return p, ctx.Err()
+}
+
+// add emits the records of the next pages.
+func (m *merge) add(p pages, emit func(Line) error) error {
+	m.cover(p.replies, p.reached)
+	return m.emit(p.replies, p.reached, emit)
 }
 
 func (c *Cluster) newMerge(q question) *merge {

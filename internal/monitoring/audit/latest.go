@@ -29,50 +29,98 @@ func (c *Cluster) Latest(ctx context.Context, query Query, wanted int) (Latest, 
 	defer end()
 	m := c.newMerge(q)
 	// Only for the log's first page does a member catch up, and say which refusals it has forgotten.
-	var first Latest
-	reached, err := c.searchPage(ctx, q, m, first.keep(wanted, math.MaxInt))
+	first, err := c.askForPages(ctx, q, m)
 	if err != nil {
 		return Latest{}, err
 	}
-	if reached == q.UpTo {
-		first.Gaps = m.finish(q.UpTo)
-		return first, nil
+	s := &windowSearch{cluster: c, question: q, merge: m, wanted: wanted, first: first, sparse: q.UpTo.Entry}
+	if first.reached == q.UpTo {
+		return s.window(ctx, 0, math.MaxInt)
 	}
-	return c.searchWindows(ctx, q, m, wanted)
+	return s.run(ctx)
 }
 
-// searchWindows searches a window at the end of the log, and moves the window's start until the
-// window has a few more records than are wanted.
-func (c *Cluster) searchWindows(ctx context.Context, q question, m *merge, wanted int) (Latest, error) {
-	last := q.UpTo.Entry
-	// A window that starts after the entry sparse has too few records, and after crowded too many.
-	sparse, crowded, anyCrowded := last, uint64(0), false
+// windowSearch searches windows at the end of the log. It keeps the pages that have few records, so
+// that the files are read only once for a quiet key.
+type windowSearch struct {
+	cluster  *Cluster
+	question question
+	merge    *merge
+	wanted   int
+
+	first  pages   // of the log
+	sparse uint64  // the window that starts after this entry has too few records
+	newest []pages // of that window
+}
+
+// run moves the window's start until the window has a few more records than are wanted.
+func (s *windowSearch) run(ctx context.Context) (Latest, error) {
+	last := s.question.UpTo.Entry
+	crowded, anyCrowded := uint64(0), false // the window that starts after crowded has too many records
 	for start := last - min(last, firstWindow); ; {
-		most := firstWindow + windowGrowth*wanted
-		if sparse-start <= 1 {
+		most := firstWindow + windowGrowth*s.wanted
+		if s.sparse-start <= 1 {
 			most = math.MaxInt // no window is between the two
 		}
-		q.After = endOf(start)
-		m.restart(q.After)
-		var found Latest
-		err := c.search(ctx, q, m, found.keep(wanted, most))
+		found, err := s.window(ctx, start, most)
 		switch {
 		case errors.Is(err, errCrowded):
 			crowded, anyCrowded = start, true
 		case err != nil:
 			return Latest{}, err
 		case found.Omitted > 0, start == 0:
-			found.Gaps = m.finish(q.UpTo)
 			return found, nil
-		default:
-			sparse = start
 		}
 		if anyCrowded {
-			start = crowded + (sparse-crowded)/2
-		} else {
-			start = last - min(last, windowGrowth*(last-start))
+			start = crowded + (s.sparse-crowded)/2
+			continue
+		}
+		start = last - min(last, windowGrowth*(last-start))
+		if start < s.first.reached.Entry {
+			start = 0
 		}
 	}
+}
+
+// window returns the last records after the entry start. If it omits none, start becomes s.sparse.
+func (s *windowSearch) window(ctx context.Context, start uint64, mostOmitted int) (found Latest, err error) {
+	q, keep := s.question, found.keep(s.wanted, mostOmitted)
+	q.After, q.UpTo = endOf(start), endOf(s.sparse)
+	s.merge.restart(q.After)
+	var older []pages
+	for q.After.before(q.UpTo) {
+		next, err := s.pages(ctx, q)
+		if err != nil {
+			return Latest{}, err
+		}
+		if err := s.merge.add(next, keep); err != nil {
+			return Latest{}, err
+		}
+		if found.Omitted == 0 {
+			older = append(older, next)
+		}
+		q.After = next.reached
+	}
+	for _, next := range s.newest {
+		if err := s.merge.add(next, keep); err != nil {
+			return Latest{}, err
+		}
+	}
+	if found.Omitted == 0 {
+		s.sparse, s.newest = start, append(older, s.newest...)
+	}
+	if found.Omitted > 0 || start == 0 { // no further window follows
+		found.Gaps = s.merge.finish(s.question.UpTo)
+	}
+	return found, nil
+}
+
+// pages does not ask for the log's first pages again.
+func (s *windowSearch) pages(ctx context.Context, q question) (pages, error) {
+	if q.After == endOf(0) {
+		return pages{s.first.replies, earlier(s.first.reached, q.UpTo)}, nil
+	}
+	return s.cluster.askForPages(ctx, q, s.merge)
 }
 
 // keep returns a function that collects the last lines. It fails with errCrowded if it has omitted too many.

@@ -3,10 +3,13 @@ package audit
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"pando/internal/host/fsys"
 	"pando/test/harness/must"
 )
 
@@ -102,5 +105,68 @@ func TestLatestWaitsForAMemberThatLags(t *testing.T) {
 	must.Succeed(t, err)
 	if latest.Lines[0].User != "ann" {
 		t.Errorf("the last record is %+v, want it to name ann", latest.Lines[0])
+	}
+}
+
+// countedReads is a disk that counts the bytes that are read from its files.
+type countedReads struct {
+	fsys.FS
+	bytes atomic.Int64
+}
+
+type countedFile struct {
+	fsys.File
+	bytes *atomic.Int64
+}
+
+func (c *countedReads) OpenFile(name string, flag int, perm fs.FileMode) (fsys.File, error) {
+	f, err := c.FS.OpenFile(name, flag, perm)
+	if err != nil {
+		return nil, err
+	}
+	return countedFile{f, &c.bytes}, nil
+}
+
+func (f countedFile) Read(p []byte) (int, error) {
+	f.bytes.Add(int64(len(p)))
+	return f.File.Read(p)
+}
+
+func (f countedFile) ReadAt(p []byte, offset int64) (int, error) {
+	f.bytes.Add(int64(len(p)))
+	return f.File.ReadAt(p, offset)
+}
+
+func TestASearchDoesNotReadTheFilesAgainAndAgain(t *testing.T) {
+	disk := &countedReads{FS: fsys.OS}
+	m := newGroup(t, 1, Options{Size: 64 << 20, FS: disk}).members[0]
+	busy := set(longKey)
+	for i := range 20 * firstWindow {
+		m.apply(busy)
+		if i%firstWindow == 0 {
+			m.apply(set("/quiet"))
+			m.settle()
+		}
+	}
+	m.settle()
+	_, size := m.files()
+	quiet := Query{Keys: KeyV2, Key: "/quiet"}
+	want, _ := m.history(quiet)
+	once := disk.bytes.Swap(0)
+
+	latest, err := m.cluster.Latest(t.Context(), quiet, 100)
+	must.Succeed(t, err)
+	if !reflect.DeepEqual(latest.Lines, want) || len(want) != 20 || len(latest.Gaps) > 0 {
+		t.Errorf("got %d of %d records with the gaps %v, want all 20 without gaps", len(latest.Lines), len(want), latest.Gaps)
+	}
+	if read := disk.bytes.Swap(0); read > once+once/10 {
+		t.Errorf("the last records of a quiet key read %d bytes, want about the %d of its whole history", read, once)
+	}
+
+	if all, gaps := m.history(allV2); len(all) != int(m.entry) || gaps != "" {
+		t.Errorf("got %d records with the gaps %q, want %d without gaps", len(all), gaps, m.entry)
+	}
+	if read := disk.bytes.Load(); read > 8*size {
+		t.Errorf("all records read %d bytes, want at most 8 times the files' %d", read, size)
 	}
 }

@@ -137,8 +137,10 @@ func (s *search) track(track int, f *files, unwritten []block) (damaged bool) {
 		if !each.from.before(s.Reached) {
 			break
 		}
-		blocks, bad := f.read(each)
-		cursor.blocks(blocks)
+		bad := f.read(each, s.after, func(blocks []block) bool {
+			cursor.blocks(blocks)
+			return blocks[len(blocks)-1].To.before(s.Reached)
+		})
 		damaged, read = damaged || bad, read+each.size
 	}
 	cursor.blocks(unwritten)
