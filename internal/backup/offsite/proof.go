@@ -60,8 +60,9 @@ func checkResponse(r *http.Request, resp *http.Response, head []byte) error {
 		proven = true
 	case query.Has("list-type"):
 		proven = rootElement(head) == "ListBucketResult"
-	case query.Has("location"):
-		proven = rootElement(head) == "LocationConstraint"
+	case query.Has("location"): // stores differ in the root element, and the next response is judged too
+		root := rootElement(head)
+		proven = root != "" && !strings.EqualFold(root, "html")
 	default: // an object, which keeps its type if its content is damaged
 		proven = bytes.HasPrefix(head, []byte(ageIntro)) ||
 			strings.HasSuffix(resp.Header.Get("Content-Type"), "/octet-stream")

@@ -82,6 +82,32 @@ func TestStoresOwnResponsesCount(t *testing.T) {
 	}
 }
 
+// Not every store names its region as AWS does. A page must not name it, because the library would
+// keep that region.
+func TestResponseToTheQuestionForTheRegion(t *testing.T) {
+	t.Setenv("AWS_REGION", "")
+	t.Setenv("AWS_DEFAULT_REGION", "")
+	for response, want := range map[string]bool{
+		"<LocationConstraint>eu-west-1</LocationConstraint>":                           true,
+		"<CreateBucketConfiguration><LocationConstraint/></CreateBucketConfiguration>": true, // SeaweedFS
+		"<ListBucketResult/>":    true, // earlier releases of Versity's gateway
+		"<html>Back soon</html>": false,
+		"<HTML>Back soon</HTML>": false,
+	} {
+		store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Has("location") {
+				io.WriteString(w, response)
+				return
+			}
+			io.WriteString(w, "<ListBucketResult/>")
+		}))
+		t.Cleanup(store.Close)
+		if _, err := storeAt(t, store.URL, "").list(t.Context(), "", ""); (err == nil) != want {
+			t.Errorf("with %s for the region, want a listing: %t, got %v", response, want, err)
+		}
+	}
+}
+
 func TestRoleNeedsRealCredentials(t *testing.T) {
 	store := responding(t, 200, "application/xml", "<ListBucketResult/>")
 	for response, want := range map[string]bool{`{}`: false, `{"AccessKeyId":"id","SecretAccessKey":"s"}`: true} {
