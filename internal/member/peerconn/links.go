@@ -90,7 +90,7 @@ type Links struct {
 	joining   sync.Once
 	unknown   chan peer.Member   // see Unknown; never closed
 	strangers chan peer.Stranger // see Strangers; never closed
-	connected chan struct{}      // signals AskVersions that a member has connected; never closed
+	askNow    chan struct{}      // wakes AskVersions; never closed
 
 	absences absences
 	findings sync.Map    // a finding by member ID; only AskVersions writes
@@ -108,7 +108,7 @@ func New(m *member.Member, mark *founding.Mark) *Links {
 		m: m, Abstention: founding.Abstention{Mark: mark}, Stats: peerstats.New(nil), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
 		unknown: make(chan peer.Member, maxUnknown), strangers: make(chan peer.Stranger, 1),
-		connected: make(chan struct{}, 1),
+		askNow: make(chan struct{}, 1),
 	}
 }
 
@@ -124,7 +124,7 @@ func (l *Links) Start(o Options) error {
 		ReceiveSnapshot: l.receiveSnapshot, RoundTrip: l.m.Metrics.RoundTrip, Broken: l.m.ConnectionLost,
 		Expelled: func(error) { l.m.Expelled() }, Refused: l.refused,
 		Connected: func(id uint64) {
-			wait.Signal(l.connected)
+			wait.Signal(l.askNow)
 			// The line has etcd's words, for which Bitnami's scripts wait.
 			o.Log.Info("established TCP streaming connection with remote peer",
 				zap.String("name", l.Name(id)), zap.String("remote-peer-id", raft.FormatID(id)))

@@ -35,12 +35,17 @@ var versionRoute = peer.Route[peer.None, struct{ Version string }]{Path: peer.St
 
 var errKeptOut = errors.New("the member may run pando 1.0, and is kept out")
 
-// admits reports whether raft's messages may pass to and from a member.
+// admits reports whether raft's messages may pass to and from a member. If a connected member has yet
+// to be asked, admits wakes AskVersions, because the member's placeholder may be newer than its connection.
 func (l *Links) admits(id uint64) bool {
 	if m, _ := l.m.View().Member(id); !compat.MayRunFirstRelease(m) {
 		return true
 	}
 	found, _ := l.findings.Load(id)
+	asked := found == admitted || found == tooOld
+	if !asked && l.Active(id) {
+		wait.Signal(l.askNow)
+	}
 	return found == admitted
 }
 
@@ -71,13 +76,14 @@ func (l *Links) TooOld(id uint64) bool {
 }
 
 // AskVersions asks the members that may run Pando 1.0 for their versions, until ctx ends. It asks
-// once a second, and whenever a member connects. It comes after Links.Start.
+// once a second, and whenever a member connects. It skips members that are not connected, because a
+// call to a machine that is off would delay the other members' admission. It comes after Links.Start.
 func (p *Port) AskVersions(ctx context.Context) {
 	l := p.links
 	for {
 		var doubted []store.Member
 		for _, m := range l.m.View().Members() {
-			if m.ID != l.m.MemberID() && compat.MayRunFirstRelease(m) {
+			if compat.MayRunFirstRelease(m) && l.Active(m.ID) {
 				doubted = append(doubted, m)
 			} else {
 				l.findings.Delete(m.ID)
@@ -88,7 +94,7 @@ func (p *Port) AskVersions(ctx context.Context) {
 			return peer.None{}
 		})
 		select {
-		case <-l.connected:
+		case <-l.askNow:
 		case <-time.After(wait.UntilBeat(time.Second)):
 		case <-ctx.Done():
 			return
