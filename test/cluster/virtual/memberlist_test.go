@@ -46,6 +46,9 @@ func (m *member) listsAt(limit time.Duration, method, target, body string, want 
 const atOnce = 20 * time.Millisecond
 
 // startTogether starts the members that do not run. Each has to list all client URLs at its first request.
+//
+// The starts are a few round trips apart. With equal ticks, three members would split their votes in one
+// run of a hundred, and the second election may come after the list's patience has run out.
 func startTogether(c *cluster) {
 	var starting, asking sync.WaitGroup
 	var started []*member
@@ -53,6 +56,7 @@ func startTogether(c *cluster) {
 		if m.process == nil {
 			started = append(started, m)
 			starting.Go(func() { _ = m.tryStart() }) // lists reports a failure
+			time.Sleep(atOnce)
 		}
 	}
 	starting.Wait()
