@@ -29,7 +29,7 @@ type disk struct {
 	entries  []wal.Entry           // room for those of a batch
 	state    wal.HardState         // as last written to the WAL
 	commit   atomic.Uint64         // that of state
-	barred   atomic.Bool           // Hooks.BarsEtcd35 has been heeded
+	barred   atomic.Bool           // StateMachine.BarsEtcd35 has been heeded
 	written  atomic.Int64          // bytes written since start, for the snapshot trigger
 	noRoom   atomic.Pointer[error] // why the batch under way cannot be written yet; nil if it can
 

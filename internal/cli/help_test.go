@@ -52,12 +52,12 @@ func TestEachCommandHasATask(t *testing.T) {
 	})
 	for _, word := range clientcmd.TaskWords() {
 		if !slices.Contains(words, word) {
-			t.Errorf("package tasks names %s, which is no command", word)
+			t.Errorf("TaskWords names %s, which is no command", word)
 		}
 	}
 	for _, c := range commands() {
 		if !slices.Contains(clientcmd.TaskWords(), c.name) {
-			t.Errorf("package tasks does not name %s, so no shell completes it", c.name)
+			t.Errorf("TaskWords does not name %s, so no shell completes it", c.name)
 		}
 	}
 }

@@ -1,7 +1,7 @@
 #!/bin/bash
 # usage: fuzz.sh TIME [PATTERN]
 # Runs each fuzz target for TIME, even if an earlier target has failed. PATTERN selects targets by a line such as
-# "./urls FuzzParse". The script then lists the targets that failed, and exits with status 1 if there are any.
+# "./internal/network/urls FuzzParse". The script then lists the targets that failed, and exits with status 1 if there are any.
 set -euo pipefail
 
 # The targets are found in the source, so that no package without a target is compiled.
