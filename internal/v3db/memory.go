@@ -41,33 +41,29 @@ type indexMemory struct {
 	bytes atomic.Int64
 	// compacted is the revision of the last compaction that has passed all its records.
 	compacted int64
-	// lastWide is the latest revision with more than wideRevision changes.
-	lastWide atomic.Int64
+	wide      wideRevisions
 }
 
-// wideRevision is the number of changes in a revision above which watchers must not read it together.
-const wideRevision = 1000
-
 // wrote counts a new record.
-func (m *indexMemory) wrote(change, name []byte, created bool) {
-	m.stored(change)
+func (m *indexMemory) wrote(change, record []byte, created bool) {
+	m.stored(change, record)
 	if created {
-		m.bytes.Add(nameMemory(len(name)))
+		m.bytes.Add(nameMemory(len(recordField(record, keyField))))
 	}
 }
 
 // found counts records that a start reads. The name of a key that still exists is left to countKeys.
 func (m *indexMemory) found(changes, records [][]byte) {
 	for i, change := range changes {
-		m.stored(change)
+		m.stored(change, records[i])
 		m.bytes.Add(m.deletedName(change, records[i]))
 	}
 }
 
-func (m *indexMemory) stored(change []byte) {
+func (m *indexMemory) stored(change, record []byte) {
 	m.bytes.Add(recordMemory(change))
-	if at := mvcc.BytesToRev(change); at.Sub >= wideRevision {
-		m.lastWide.Store(at.Main)
+	if at := mvcc.BytesToRev(change); at.Sub >= narrowChanges {
+		m.wide.add(at.Main, recordField(record, keyField), m.compacted)
 	}
 }
 
@@ -149,10 +145,4 @@ func (m *memoryRoom) checkWork(work, others int64) error {
 	}
 	return status.Errorf(codes.ResourceExhausted, "etcdserver: the request needs %d MiB of memory, and %d MiB are free: "+
 		"change fewer keys at a time, as `pando rm --v3 -r` does", (work-1)>>20+1, max(free, 0)>>20)
-}
-
-// HasWideRevision reports whether the history from a revision on may have a revision that changes
-// very many keys. mvcc would copy all its events for each watcher at once.
-func (d *Database) HasWideRevision(from int64) bool {
-	return from <= d.space.memory.index.Load().lastWide.Load()
 }

@@ -107,7 +107,7 @@ func (t *mvccTx) UnsafeSeqPut(bucket backend.Bucket, key, value []byte) {
 		} else if created {
 			t.counts.Change(t.writing, name, 1)
 		}
-		t.memory.wrote(key, name, created)
+		t.memory.wrote(key, value, created)
 	}
 	t.BatchTx.UnsafeSeqPut(bucket, key, value)
 }

@@ -2,6 +2,7 @@ package v3db
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
@@ -68,4 +69,47 @@ func (w *Watched) within(outer keyRange) map[keyRange]int64 {
 		}
 	}
 	return parts
+}
+
+// narrowChanges is how many changes of one revision mvcc may copy for all watchers at once.
+const narrowChanges = 1000
+
+// wideRevisions lists the revisions with more than narrowChanges changes. Any goroutine may use it.
+type wideRevisions struct {
+	mu  sync.Mutex
+	all []wideRevision // oldest first
+}
+
+// wideRevision has the least and the greatest key of a revision's further changes.
+type wideRevision struct {
+	revision    int64
+	first, last string
+}
+
+// add notes a further change, and forgets the revisions before the compacted revision.
+func (w *wideRevisions) add(revision int64, name []byte, compacted int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	key := string(name)
+	if len(w.all) == 0 || w.all[len(w.all)-1].revision != revision {
+		w.all = slices.DeleteFunc(w.all, func(r wideRevision) bool { return r.revision < compacted })
+		w.all = append(w.all, wideRevision{revision, key, key})
+	}
+	newest := &w.all[len(w.all)-1]
+	newest.first, newest.last = min(newest.first, key), max(newest.last, key)
+}
+
+// SeesWideRevision reports whether a watch from a revision on may get very many events of one
+// revision. mvcc would copy these events for each watcher at once.
+func (d *Database) SeesWideRevision(key, end []byte, from int64) bool {
+	if len(end) == 0 {
+		return false
+	}
+	watched, w := keyRange{string(key), string(end)}, &d.space.memory.index.Load().wide
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.all, func(r wideRevision) bool {
+		_, overlaps := watched.overlap(keyRange{r.first, r.last + "\x00"})
+		return overlaps && r.revision >= from
+	})
 }

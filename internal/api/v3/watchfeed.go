@@ -73,17 +73,18 @@ func (f *feed) close() {
 
 // start serves a watch from its revision on.
 func (f *feed) start(w *watcher) error {
-	if w.from == 0 || !f.historyTooLarge(w.from) {
+	if w.from == 0 || !f.historyTooLarge(w) {
 		return f.handOver(w)
 	}
 	f.behind = append(f.behind, w)
 	return nil
 }
 
-// historyTooLarge reports whether the history from a revision on could take more than half of the
+// historyTooLarge reports whether the history that a watch lacks could take more than half of the
 // clients' memory.
-func (f *feed) historyTooLarge(from int64) bool {
-	return f.core.db.HasWideRevision(from) || f.core.db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
+func (f *feed) historyTooLarge(w *watcher) bool {
+	db := f.core.db
+	return db.SeesWideRevision(w.key, w.end, w.from) || db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
 }
 
 // lags reports whether there are watches that mvcc does not know to be behind.
