@@ -1,7 +1,7 @@
 // The page shows no old data as if it were current. The test's URL is that of startControlled.
 const assert = require('node:assert/strict');
 const { runCases } = require('./cases.js');
-const { put } = require('./page.js');
+const { intercept, put } = require('./page.js');
 
 /** @typedef {import('./cases.js').Actor} Actor */
 
@@ -57,6 +57,38 @@ async function emptyDiskWithAHigherIndex(actor) {
   });
   for (const there of [listed('new 2'), inTree('new')]) await there.waitFor();
   for (const gone of [listed('lost 1'), inTree('lost')]) await gone.waitFor({ state: 'detached' });
+}
+
+// watchAgain has the page end its watch and begin another, as when its tab or its member is back.
+/** @param {Actor} actor */
+const watchAgain = ({ page }) => page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')));
+
+// A load balancer has sent one request to a member that never responds.
+/** @param {Actor} actor */
+async function silentMemberBehindAProxy(actor) {
+  const { page, other, show, shows, sees, inTree } = actor;
+  await other.write('/silent/k', '1');
+  await show('/silent/k');
+  await shows('1');
+  await sees(/^live$/);
+  await intercept(page, /limit=1000|heartbeat|v3\/(kv\/range|watch)/, () => watchAgain(actor));
+  await watchAgain(actor);
+  await other.write('/silent/later', '2');
+  await inTree('later').waitFor();
+  await sees(/^live$/);
+}
+
+// While the page reads the later parts of a large directory, the server's history passes the first part.
+/** @param {Actor} actor */
+async function largeDirectoryOnABusyServer(actor) {
+  const { page, other, show, sees, inTree } = actor;
+  await other.fill('/large', 1100);
+  await show('/large/k1099');
+  await inTree('k1099').waitFor();
+  await sees(/^live$/);
+  await page.route(/limit=1000.*after=/, (route) => other.fill('/busy', 1100).then(() => route.continue()));
+  await Promise.all([page.waitForResponse(/heartbeat/), watchAgain(actor)]);
+  await sees(/^live$/);
 }
 
 /** @param {Actor} actor */
@@ -128,5 +160,7 @@ async function directoryWithATTL({ url, dialog, other, show, sees, click }) {
   await sees(/This directory expires in 2 h/);
 }
 
-runCases([emptyDiskWithTheSameIndex, emptyDiskWithALowerIndex, emptyDiskWithAHigherIndex, searchAgain, discardEndsAConflict],
-  [hiddenKey, hiddenKeysInLists, directoryWithATTL]);
+runCases([
+  emptyDiskWithTheSameIndex, emptyDiskWithALowerIndex, emptyDiskWithAHigherIndex, silentMemberBehindAProxy, searchAgain,
+  discardEndsAConflict,
+], [hiddenKey, hiddenKeysInLists, directoryWithATTL, largeDirectoryOnABusyServer]);

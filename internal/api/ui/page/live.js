@@ -96,12 +96,12 @@ function checkSameHistory(tree, reached, cluster, index) {
 function follow({ api, tree, hiddenKey, lost, state, denied }) {
   let abort = new AbortController();
 
-  /** @param {AbortSignal} signal */
-  async function once(signal) {
+  /** @param {AbortSignal} signal @param {boolean} hurry */
+  async function once(signal, hurry) {
     const reached = tree.index;
     if (tree.stale) {
       tree.forgetEvents();
-      await tree.reload();
+      await tree.reload(hurry);
       signal.throwIfAborted();
       tell({ action: reached ? 'resumed' : 'missed', node: { key: '', modifiedIndex: 0 } });
     }
@@ -120,13 +120,16 @@ function follow({ api, tree, hiddenKey, lost, state, denied }) {
 
   /** @param {AbortSignal} signal */
   async function run(signal) {
+    let misses = 0; // watches in a row that began before the server's history
     for (let pause = minPause; !signal.aborted; pause = Math.min(2 * pause, maxPause)) {
+      const hurry = misses > 1; // a busy server's history is shorter than a long reload
       /** @type {Failure | undefined} */
-      const error = await once(signal).then(() => undefined, (failure) => failure);
+      const error = await once(signal, hurry).then(() => undefined, (failure) => failure);
       if (signal.aborted) return;
       state(error?.denied ? 'denied' : 'lost');
       if (error?.denied) return denied(error);
       const cleared = error?.code === codes.historyCleared;
+      misses = cleared ? misses + 1 : 0;
       if (cleared) tree.index = 0; // the next watch begins at the present
       if (cleared || !error) pause = minPause;
       await new Promise((resolve) => setTimeout(resolve, pause));

@@ -23,6 +23,7 @@ export class Tree {
   /** @type {Map<string, Promise<void>>} */ loading = new Map();
   /** @type {Change[]} */ recent = []; // events that may have overtaken a read
   /** @type {Set<string>} */ missing = new Set(); // roots
+  /** @type {Set<(nothing: null) => void>} */ unanswered = new Set(); // each function gives up one read
   /** @type {Row[] | null} */ listed = null;
   /** @type {number | null} */ timer = null;
   /** @type {boolean | undefined} */ hidden = false;
@@ -30,8 +31,7 @@ export class Tree {
   index = 0; // of the store: what is shown is at least that new
   since = 0; // recent has all events after this index; 0 until the watch begins
   stale = false; // the next watch needs a reload first
-  reloads = 0; // that have begun
-  reloading = 0; // that are under way
+  reloading = 0; // reloads that are under way
   begun = false;
   empty = 'There are no keys.';
 
@@ -86,7 +86,7 @@ export class Tree {
   /** @param {Root} root */
   async readRoot(root) {
     try {
-      if (root.kind === 'key') this.readAt(await indexOf(root.key));
+      if (root.kind === 'key') this.readAt(await this.answerTo(() => indexOf(root.key)));
       else await this.load(root.key);
       this.missing.delete(root.key);
     } catch (error) {
@@ -134,6 +134,17 @@ export class Tree {
     Object.assign(this, { since: 0, recent: [] });
   }
 
+  // answerTo waits for a read. A reload sends the read again, because its server may be gone or silent.
+  /** @template T @param {() => Promise<T>} read @returns {Promise<T>} */
+  async answerTo(read) {
+    /** @type {T | null} */
+    const answer = await new Promise((resolve, reject) => {
+      this.unanswered.add(resolve);
+      read().then(resolve, reject).finally(() => this.unanswered.delete(resolve));
+    });
+    return answer ?? this.answerTo(read);
+  }
+
   // load reads a directory, or more of it, and nothing of a key that is none. Whoever asks for one that is being read waits for that.
   /** @param {string} key */
   load(key, more = false) {
@@ -142,13 +153,12 @@ export class Tree {
     return reading;
   }
 
-  /** @param {string} key @param {boolean} more @returns {Promise<void>} */
+  /** @param {string} key @param {boolean} more */
   async read(key, more) {
-    const { reloads } = this;
     const old = more ? this.dirs.get(key) : undefined;
-    let part = await this.list(key, old?.next);
-    if (part.index < this.since) part = await this.list(key, old?.next);
-    if (reloads !== this.reloads) return this.read(key, more); // the response may be from a server that is gone
+    const ask = () => this.answerTo(() => this.list(key, old?.next));
+    let part = await ask();
+    if (part.index < this.since) part = await ask();
     this.readAt(part.index);
     if (!part.dir) {
       this.dirs.delete(key);
@@ -206,26 +216,26 @@ export class Tree {
     this.changed();
   }
 
-  // reload reads every loaded directory again, as far as it was loaded.
-  async reload() {
+  // reload reads every loaded directory again, as far as it was loaded, or only its first part.
+  async reload(onlyFirstParts = false) {
     const loaded = [...this.dirs].filter(([, dir]) => !dir.fixed);
-    this.reloads++;
+    for (const giveUp of this.unanswered) giveUp(null);
     this.reloading++;
     try {
       await Promise.allSettled(loaded.map(([key]) => this.loading.get(key)));
       if (!this.whole) await this.readRoots();
-      for (const [key, dir] of loaded) await this.readAgain(key, dir);
+      for (const [key, dir] of loaded) await this.readAgain(key, onlyFirstParts ? '' : dir.nodes.at(-1)?.key);
     } finally {
       this.reloading--;
       this.changed();
     }
   }
 
-  /** @param {string} key @param {Dir} old */
-  async readAgain(key, old) {
+  /** @param {string} key @param {string} last the entry that it has to reach */
+  async readAgain(key, last = '') {
     try {
       if (!this.find(key)?.root) await this.load(key);
-      await this.loadUpTo(key, old.nodes.at(-1)?.key ?? '');
+      await this.loadUpTo(key, last);
     } catch (error) {
       if (!isAbsent(error)) throw error;
       this.dirs.delete(key);

@@ -25,7 +25,7 @@ export class Tree extends Loaded {
 
   /** @param {Root} root */
   async readRoot({ key, kind }) {
-    if (kind === 'key') this.readAt(Number((await one(key, { count_only: true })).header.revision));
+    if (kind === 'key') this.readAt(Number((await this.answerTo(() => one(key, { count_only: true }))).header.revision));
     else await this.load(key);
   }
 
