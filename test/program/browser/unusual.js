@@ -17,6 +17,18 @@ async function namesLookDifferent({ page, other, show, inTree }) {
   }
 }
 
+// Japanese has a wide space, which the page shows as an escape.
+/** @param {Actor} actor */
+async function searchTakesNoEscapes({ page, url, other, v3, show, sees, find }) {
+  const key = '/people/山田\u3000太郎';
+  await (v3 ? ask3(url, 'kv/put', { key: Buffer.from(key).toString('base64') }) : other.write(key, '1'));
+  await show('/');
+  await find('山田\u3000太郎');
+  await sees(/^1 found/);
+  await page.getByLabel('Find a key').fill('/people/');
+  await page.locator(`option[value="${key}"]`).waitFor({ state: 'attached' });
+}
+
 /** @param {Actor} actor */
 async function fieldsKeepALineBreak({ page, dialog, other, show, shows, click, sees }) {
   await other.write('/a\nb\\n/k', '1');
@@ -100,4 +112,4 @@ async function largeUndo({ page, url, other, v3, show, unfold, undo, confirm, se
   assert.ok(requests < 150, `the undo took ${requests} requests, want fewer than 150`);
 }
 
-runCases([namesLookDifferent, fieldsKeepALineBreak, foundKeyIsInTheTree, largeValue, largeUndo]);
+runCases([namesLookDifferent, searchTakesNoEscapes, fieldsKeepALineBreak, foundKeyIsInTheTree, largeValue, largeUndo]);

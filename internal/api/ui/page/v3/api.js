@@ -2,7 +2,7 @@
 import {
   ApiError, basic, codes, lines, openSession, permits, request as requestAs, shares as sharesFor, visit, written,
 } from '../api.js';
-import { dirOf, end, fromText, isDir, prefixOf, textOf, title, top } from './names.js';
+import { dirOf, end, fromText, isDir, prefixOf, textOf, top, typed } from './names.js';
 
 export const version = 'v3';
 export const word = 'revision'; // what a change is counted by
@@ -245,7 +245,7 @@ export async function suggest(text) {
   const start = fromText(text);
   if (session.barred || !readsAll(start)) return [];
   const { nodes } = await list(start, start, 20);
-  return nodes.map((node) => title(node.key));
+  return nodes.map((node) => typed(node.key));
 }
 
 const maxRequests = 20; // that one part of a directory may take

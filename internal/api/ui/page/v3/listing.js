@@ -4,7 +4,7 @@ import { now } from '../api.js';
 import { briefOf } from '../excerpt.js';
 import { renewalPause } from '../text.js';
 import { ask, decode, list, nodeOf, range } from './api.js';
-import { prefixOf, title } from './names.js';
+import { prefixOf, typed } from './names.js';
 
 const few = 5; // values in one answer, while their sizes are unknown
 const maxBytes = 4 << 20; // of values, after which a page does without the others
@@ -67,7 +67,7 @@ export async function* find(dir, text, { values }) {
       yield all.filter(({ bytes }) => decoder.decode(bytes).toLowerCase().includes(wanted)).map((node) => briefOf(node, wanted));
       const largest = Math.max(1, ...all.map(({ bytes }) => bytes.length));
       limit = Math.min(2 * limit, maxValues, Math.ceil(maxBytes / largest));
-    } else yield nodes.filter(({ key }) => title(key).replace(/^\/?/, '/').toLowerCase().includes(wanted));
+    } else yield nodes.filter(({ key }) => typed(key).replace(/^\/?/, '/').toLowerCase().includes(wanted));
     if (!more || !nodes.length) return;
     from = nodes[nodes.length - 1].key + '\0';
   }

@@ -60,6 +60,10 @@ export const title = (name) => readable(asBytes(name)) + starOf(name);
 /** @type {Rename} */
 export const base = (name) => readable(asBytes(name).slice(above(name).length)) || '(no name)';
 
+// typed is a name as people enter it, without escapes if it is text.
+/** @type {Rename} */
+export const typed = (name) => textOf(bytesOf(asBytes(name))) ?? title(name);
+
 // An address has every unusual byte as %xx. That of a directory ends with a star.
 /** @type {Rename} */
 export const link = (name) => `#v3=${escape(asBytes(name))}${isDir(name) ? '*' : ''}`;
