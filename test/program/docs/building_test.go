@@ -149,7 +149,7 @@ func fetch(url string) string {
 	return string(body)
 }
 
-// applyFlags rolls out versions that have a key of their own, and checks every copy that the reader installs.
+// applyFlags rolls out versions that each add, change and remove keys, and checks every copy that the reader installs.
 func (s site) applyFlags() {
 	move, err := exec.LookPath("mv")
 	must.Succeed(s.t, err, os.Mkdir(s.path("copies"), 0o700))
@@ -158,10 +158,12 @@ func (s site) applyFlags() {
 	var versions [][]string
 	for version := range 6 {
 		file, lines := "", []string(nil)
-		for _, name := range []string{"a", "b", "c", "d", "e", "f", "g", fmt.Sprint("only", version)} {
+		for i := range 100 {
+			name := fmt.Sprint("flag", i+20*version)
 			file += fmt.Sprintf("%s: %d\n", name, version)
 			lines = append(lines, fmt.Sprintf("/flags/%s\t%d\n", name, version))
 		}
+		slices.Sort(lines)
 		versions = append(versions, lines)
 		s.write("flags.yaml", file)
 		apply := s.launch(manual.Block(s.t, "recipe-apply-flags"))
