@@ -27,7 +27,7 @@ import (
 	"pando/config"
 	"pando/config/flaghelp"
 	"pando/internal/cli/flags"
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 	"pando/internal/network/endpoint"
 	"pando/internal/wait"
 )
@@ -219,7 +219,7 @@ func (c *localCluster) member(ctx context.Context, self string, i int, out *log.
 	// Ctrl-C reaches the whole group of a terminal; the members are told by us, once,
 	// or by Linux when we are killed. That watches the thread that starts them.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	system.SignalOrphan(cmd, syscall.SIGTERM)
+	syscalls.SignalOrphan(cmd, syscall.SIGTERM)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	output, err := cmd.StdoutPipe()

@@ -3,7 +3,7 @@ package host
 import (
 	"time"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 )
 
 // timerSlack is how late the kernel may wake a thread that sleeps. Its default is 50 µs.
@@ -13,4 +13,4 @@ const timerSlack = time.Millisecond
 // call is under way, and so wakes up many times during each sync of the log.
 //
 // In a build with cgo it does nothing, which costs only CPU time.
-func RelaxTimers() { system.SetTimerSlack(timerSlack) }
+func RelaxTimers() { syscalls.SetTimerSlack(timerSlack) }

@@ -9,13 +9,13 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host"
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 )
 
 // ReportLimits says so in the log if this process may use less than the machine has, or if this build
 // is not meant for production.
 func ReportLimits(l host.Limits, log *zap.Logger) {
-	if system.Portable {
+	if syscalls.Portable {
 		log.Info("this portable build is meant for development; use the Linux build in production")
 	}
 	if strconv.IntSize < 64 {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 )
 
 // Held is a directory that is held open, which shows whether its path still leads to it. A list of
@@ -25,8 +25,8 @@ type Held struct {
 // Hold opens a directory or, if that is missing, its nearest parent. Close has to follow.
 func Hold(path string) *Held {
 	existing, device := nearest(path)
-	file, _ := os.OpenFile(existing, system.OpenPath, 0)
-	return &Held{file, path, system.PathOf(file), device}
+	file, _ := os.OpenFile(existing, syscalls.OpenPath, 0)
+	return &Held{file, path, syscalls.PathOf(file), device}
 }
 
 // Check returns nil while the directory is in its place. Otherwise the error is ErrHidden, another
@@ -41,7 +41,7 @@ func (h *Held) Check() error {
 	if err == nil && device == h.device && isAt(h.Name()) {
 		return nil
 	}
-	switch now := system.PathOf(h.File); {
+	switch now := syscalls.PathOf(h.File); {
 	case err != nil || held.Sys().(*syscall.Stat_t).Nlink == 0 || strings.HasSuffix(now, " (deleted)"):
 		return fs.ErrNotExist
 	case now != "" && now == h.place && (device != h.device || !isAt(now)):

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pando/internal/host/fsys"
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 )
 
 const (
@@ -105,7 +105,7 @@ func (m *Margin) extend(size, want int64) tail {
 		return tail{}
 	}
 	size = min(size, info.Size()) // the caller may have measured the file that this one replaces
-	end := tail{inPlace: true, private: system.NeverSharesBlocks(m.path)}
+	end := tail{inPlace: true, private: syscalls.NeverSharesBlocks(m.path)}
 	if occupied(f) < size+want {
 		end.refused = fsys.NoRoom(allocate(f, size, want+spareStep))
 	}

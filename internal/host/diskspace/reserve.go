@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"pando/internal/host/fsys"
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 )
 
 // Reserve is room that its owner frees when a write finds the disk full. It is a file without a
@@ -81,7 +81,7 @@ func allocate(f fsys.File, offset, length int64) error {
 	if !ok {
 		return syscall.EOPNOTSUPP
 	}
-	return system.Allocate(d.Fd(), offset, length)
+	return syscalls.Allocate(d.Fd(), offset, length)
 }
 
 // occupied is how many bytes of the disk a file has, or 0 if that is unknown.

@@ -7,7 +7,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 )
 
 // Mapped returns the bytes of a file as a read transaction sees them, until that ends. Pages that it
@@ -28,7 +28,7 @@ func (f *File) View(use func(tx *bolt.Tx, named *os.File, unopened error) error)
 	defer f.catchDamage(catchFaults())
 	f.writing.Lock()
 	tx, err := f.current.Load().redo.db.Begin(false)
-	named, unopened := os.OpenFile(f.config.Path, os.O_RDONLY|system.OpenDirect, 0)
+	named, unopened := os.OpenFile(f.config.Path, os.O_RDONLY|syscalls.OpenDirect, 0)
 	if unopened != nil {
 		named, unopened = os.Open(f.config.Path)
 	}

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 	"pando/test/conformance/ordered"
 	"pando/test/conformance/rawhttp"
 )
@@ -53,7 +53,7 @@ func (p *process) start() error {
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", name + "=" + peer}, p.args...)...)
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Dir = log, log, p.suite.dir
 	p.cmd.Env = p.suite.environment(nil, nil)
-	system.SignalOrphan(p.cmd, syscall.SIGKILL)
+	syscalls.SignalOrphan(p.cmd, syscall.SIGKILL)
 	if err := p.cmd.Start(); err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
@@ -81,7 +81,7 @@ func enterSandbox() error {
 	runtime.LockOSThread() // Pdeathsig goes by the thread
 	cmd := exec.Command(scripts+"sandbox.sh", append([]string{self}, os.Args[1:]...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Dir(module), os.Stdout, os.Stderr
-	system.SignalOrphan(cmd, syscall.SIGTERM)
+	syscalls.SignalOrphan(cmd, syscall.SIGTERM)
 	return cmd.Run()
 }
 

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 )
 
 // Mark stands before each reason in the output of a test.
@@ -26,7 +26,7 @@ type Lack string
 
 // Linux is lacking on other systems, and with the build tag portable.
 func Linux() Lack {
-	if system.Portable {
+	if syscalls.Portable {
 		return "needs Linux"
 	}
 	return ""

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 	"pando/test/harness/certs"
 	"pando/test/harness/environ"
 )
@@ -181,7 +181,7 @@ func (s *Server) launch() error {
 	}
 	s.cmd.Stdout, s.cmd.Stderr = s.pipe.in, s.pipe.in
 	// A test process that is killed takes its servers with it.
-	system.SignalOrphan(s.cmd, syscall.SIGKILL)
+	syscalls.SignalOrphan(s.cmd, syscall.SIGKILL)
 	if err := s.cmd.Start(); err != nil {
 		s.pipe.follow()
 		return err

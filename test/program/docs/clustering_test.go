@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 	"pando/test/harness/manual"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -70,7 +70,7 @@ func (h *host) start() {
 	cmd := exec.Command("bash", "-c", "exec "+h.programs()+"/"+h.here(h.unit))
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = append(strings.Fields(string(must.Read(h.t, h.settings()))), "HOME="+h.dir)
-	system.SignalOrphan(cmd, syscall.SIGKILL)
+	syscalls.SignalOrphan(cmd, syscall.SIGKILL)
 	if err := cmd.Start(); err != nil {
 		h.t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"pando/internal/host/system"
+	"pando/internal/host/syscalls"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -40,7 +40,7 @@ func runAll(t *testing.T, dir string, all []process) (stop func()) {
 			t.Fatal(err)
 		}
 		cmd.Stdout, cmd.Stderr = log, log
-		system.SignalOrphan(cmd, syscall.SIGKILL)
+		syscalls.SignalOrphan(cmd, syscall.SIGKILL)
 		if err := cmd.Start(); err != nil {
 			t.Fatalf("%s: %v", p.name, err)
 		}
