@@ -1,6 +1,10 @@
 package config
 
-import "flag"
+import (
+	"flag"
+
+	"pando/internal/logging"
+)
 
 // Audit says how a member records who changed what.
 type Audit struct {
@@ -31,7 +35,7 @@ func (f *flags) auditConfig() (Audit, error) {
 		f.warn("%s is only %d bytes, which hold next to no history: did you mean %dM?", f.from["audit-size"], size, size)
 	}
 	if f.cfg.Audit.Log == "-" {
-		f.cfg.Audit.Log = Stdout
+		f.cfg.Audit.Log = logging.Stdout
 	}
 	return f.cfg.Audit, nil
 }

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"go.uber.org/zap/zapcore"
+
+	"pando/internal/logging"
 )
 
 // Config is a checked configuration. It is read only once Parse has returned it.
@@ -89,8 +91,8 @@ type Config struct {
 	PackageLevels map[string]zapcore.Level // other levels for single packages, under etcd's names
 	SlowRequest   time.Duration            // how long a request may take before it is logged; 0: for ever
 	LogFormat     string                   // "console" or "json"
-	LogOutputs    []string                 // Stderr, Stdout or the path of a file; at least one
-	LogRotation   *LogRotation             // of the files; nil: they only grow
+	LogOutputs    []string                 // "stderr", "stdout" or the path of a file; at least one
+	LogRotation   *logging.Rotation        // of the files; nil: they only grow
 
 	// Notes are what the user should hear before anything else, in order.
 	Notes []Note

@@ -6,41 +6,27 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-)
 
-// The outputs of the log that are no files.
-const (
-	Stderr = "stderr"
-	Stdout = "stdout"
+	"pando/internal/logging"
 )
-
-// LogRotation is when a log file is put aside for a new one, and how many of the old ones stay. Its
-// JSON is etcd's.
-type LogRotation struct {
-	MaxSize    int  `json:"maxsize"`    // MB
-	MaxAge     int  `json:"maxage"`     // days; 0: no limit
-	MaxBackups int  `json:"maxbackups"` // 0: no limit
-	LocalTime  bool `json:"localtime"`  // in the names of the old files; otherwise UTC
-	Compress   bool `json:"compress"`   // with gzip
-}
 
 // rotation is the flag.Value of --log-rotation-config-json.
-type rotation struct{ LogRotation }
+type rotation struct{ logging.Rotation }
 
 func (r *rotation) String() string {
-	text, _ := json.Marshal(r.LogRotation) // numbers and booleans encode
+	text, _ := json.Marshal(r.Rotation) // numbers and booleans encode
 	return string(text)
 }
 
 func (r *rotation) Set(text string) error {
-	next := r.LogRotation
+	next := r.Rotation
 	if err := json.Unmarshal([]byte(text), &next); err != nil {
 		return fmt.Errorf(`must be JSON like {"maxsize": 100, "maxbackups": 5}: %w`, err)
 	}
 	if next.MaxSize < 1 || next.MaxAge < 0 || next.MaxBackups < 0 {
 		return fmt.Errorf("maxsize must be at least 1 (MB), the other numbers at least 0")
 	}
-	r.LogRotation = next
+	r.Rotation = next
 	return nil
 }
 
@@ -56,10 +42,10 @@ func (o *outputs) Set(text string) error {
 	for _, name := range SplitList(text) {
 		name = strings.TrimPrefix(name, "file://") // etcd takes a file's URL too
 		switch strings.ToLower(name) {
-		case Stderr, "/dev/stderr", "default", "systemd/journal":
-			name = Stderr
-		case Stdout, "/dev/stdout":
-			name = Stdout
+		case logging.Stderr, "/dev/stderr", "default", "systemd/journal":
+			name = logging.Stderr
+		case logging.Stdout, "/dev/stdout":
+			name = logging.Stdout
 		}
 		if !slices.Contains(all, name) {
 			all = append(all, name)
@@ -70,14 +56,14 @@ func (o *outputs) Set(text string) error {
 }
 
 func (f *flags) outputFlags(s *flag.FlagSet) {
-	f.logOutputs = outputs{Stderr}
+	f.logOutputs = outputs{logging.Stderr}
 	s.Var(&f.logOutputs, "log-outputs",
 		"`Where` the log goes: stderr, stdout, a file, or a list of these. If a file cannot be written, Pando "+
 			"logs a warning.")
 	s.Var(&f.logOutput, "log-output", "`Where` the log goes. This is an older name of --log-outputs.")
 	s.BoolVar(&f.rotateLogs, "enable-log-rotation", false,
 		"Rotate log files as --log-rotation-config-json specifies.")
-	f.logRotation = rotation{LogRotation{MaxSize: 100}}
+	f.logRotation = rotation{logging.Rotation{MaxSize: 100}}
 	s.Var(&f.logRotation, "log-rotation-config-json",
 		"Log rotation settings, as `JSON`. maxsize is the size in MB at which a file is rotated. maxage is "+
 			"the number of days to keep old files, and maxbackups is the number of old files to keep. For these "+
@@ -91,9 +77,9 @@ func (f *flags) logOutputsTo(c *Config) {
 		c.LogOutputs = f.logOutput
 	}
 	if len(c.LogOutputs) == 0 {
-		c.LogOutputs = []string{Stderr}
+		c.LogOutputs = []string{logging.Stderr}
 	}
 	if f.rotateLogs {
-		c.LogRotation = &f.logRotation.LogRotation
+		c.LogRotation = &f.logRotation.Rotation
 	}
 }

@@ -4,5 +4,6 @@
 //	marks.go    the fields that say how a line appears in `pando status`
 //	limiter.go  limits the lines that clients, strangers or retries can cause
 //	slowlog.go  the line about a slow request
+//	outputs.go  where the lines go, and the rotation of files
 //	spool.go    queues the lines while an output is blocked
 package logging

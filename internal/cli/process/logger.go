@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/config"
+	"pando/internal/logging"
 )
 
 // NewLogger writes to where the configuration says, as lines for people or as JSON. setLevel changes what is logged
@@ -28,9 +29,9 @@ func NewLogger(cfg *config.Config) (log *zap.Logger, setLevel func(name string) 
 	levels := &logLevels{}
 	levels.set(cfg.LogLevel, cfg.PackageLevels)
 	encoder := safeEncoder{enc(ec), cfg.LogFormat != "json"}
-	outputs, problems := openLog(cfg, encoder)
-	core := zapcore.NewCore(encoder, zapcore.NewMultiWriteSyncer(outputs.all...), zapcore.DebugLevel)
-	log = zap.New(&levelled{core, levels}, zap.ErrorOutput(outputs.stderr))
+	outputs, problems := logging.OpenOutputs(cfg.LogOutputs, cfg.LogRotation, encoder)
+	core := zapcore.NewCore(encoder, outputs.All(), zapcore.DebugLevel)
+	log = zap.New(&levelled{core, levels}, zap.ErrorOutput(outputs.Errors()))
 	for _, err := range problems {
 		log.Warn(err.Error())
 	}
