@@ -135,6 +135,22 @@ async function searchAgain({ other, show, sees, find, click }) {
   await sees(/^0 found/);
 }
 
+// A list that is empty for a moment loses its scroll position and the keyboard's focus.
+/** @param {Actor} actor */
+async function hitsStayDuringAGap(actor) {
+  const { page, other, show, sees, find } = actor;
+  await other.write('/straw1', 'x');
+  await show('/');
+  await sees(/^live$/);
+  await find('straw');
+  await sees(/^1 found/);
+  await page.locator('.hits a').focus();
+  await other.write('/straw2', 'x');
+  await watchAgain(actor);
+  await sees(/^2 found/);
+  assert.deepEqual(await page.locator('.hits a:focus').allTextContents(), ['/straw1']);
+}
+
 /** @param {Actor} actor */
 async function discardEndsAConflict({ page, other, show, shows, sees, click, value }) {
   await other.write('/contested', 'orig');
@@ -162,5 +178,5 @@ async function directoryWithATTL({ url, dialog, other, show, sees, click }) {
 
 runCases([
   emptyDiskWithTheSameIndex, emptyDiskWithALowerIndex, emptyDiskWithAHigherIndex, silentMemberBehindAProxy, searchAgain,
-  discardEndsAConflict,
+  hitsStayDuringAGap, discardEndsAConflict,
 ], [hiddenKey, hiddenKeysInLists, directoryWithATTL, largeDirectoryOnABusyServer]);

@@ -27,6 +27,8 @@ async function searchTakesNoEscapes({ page, url, other, v3, show, sees, find }) 
   await sees(/^1 found/);
   await page.getByLabel('Find a key').fill('/people/');
   await page.locator(`option[value="${key}"]`).waitFor({ state: 'attached' });
+  await find('/山田\u3000太郎');
+  await sees('It is a part of these paths:');
 }
 
 /** @param {Actor} actor */

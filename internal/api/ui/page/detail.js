@@ -90,7 +90,7 @@ export function Detail({ shares, reveal, ...rest }) {
           <button onClick=${() => rest.make(false, api.names.parent(name), name)}>Create it</button>
         </div>`}
       ${now.missing && html`
-        <${Matches} key=${'like ' + name} api=${api} other=${other} text=${api.names.title(name)} hidden=${hidden} />`}
+        <${Matches} key=${'like ' + name} api=${api} other=${other} text=${api.names.typed(name)} hidden=${hidden} />`}
       ${error && html`<p class="bad" role="status">${error.message}</p>`}
       <${Folded} key="changes" summary="History" load=${loadChanges}
         api=${api} name=${name} kind=${kindOf(now)} saves=${saves} canWrite=${rest.canWrite} />

@@ -14,6 +14,10 @@ export const base = (key) => key.slice(key.lastIndexOf('/') + 1);
 /** @type {Rename} */
 export const title = visibleName;
 
+// typed is a key as people enter it, without escapes.
+/** @type {Rename} */
+export const typed = (key) => key;
+
 // asBytes and fromBytes convert between a name and its bytes, with one character for each byte.
 /** @type {Rename} */
 export const asBytes = (key) => toBytes(key);

@@ -1,5 +1,5 @@
 // The keys that have a text in their names or values.
-import { html, useLayoutEffect, useReducer, useState } from 'preact';
+import { html, useLayoutEffect, useReducer, useRef, useState } from 'preact';
 import { ApiError, isAbsent, isGap, removed } from './api.js';
 import { Excerpt, briefOf, marked } from './excerpt.js';
 import { Later } from './later.js';
@@ -22,7 +22,7 @@ async function* hitsIn(api, { key, kind }, text, options) {
     const { dir } = await api.look(key);
     const node = options.values && !dir ? await api.read(key) : null;
     if (node?.text?.toLowerCase().includes(wanted)) yield [briefOf(node, wanted)];
-    if (!options.values && api.names.title(key).toLowerCase().includes(wanted)) yield [{ key, dir }];
+    if (!options.values && api.names.typed(key).toLowerCase().includes(wanted)) yield [{ key, dir }];
   }
   if (kind !== 'key') yield* api.find(key, text, options);
 }
@@ -34,20 +34,21 @@ function outdates({ names, decode }, text, { hits, values }, event) {
   const wanted = text.toLowerCase();
   if (removed(event)) return hits.some((hit) => names.endsWith(hit.key, key));
   if (hits.some((hit) => hit.key === key)) return !!values;
-  if (names.title(key).toLowerCase().includes(wanted)) return true;
+  if (names.typed(key).toLowerCase().includes(wanted)) return true;
   return !!values && !!decode(event.node).text?.toLowerCase().includes(wanted);
 }
 
 // useHits returns the hits in the user's directories as they are found. If no name has the text, it
 // searches the values. A search can be costly, so a change of the keys only marks the result as outdated.
+// After a gap in the watch it searches again, and the old hits stay until that search is done.
 /** @param {Asked} asked @param {number} most */
 function useHits({ api, text, values, hidden }, most) {
   const [result, setResult] = useState(/** @type {Result} */ ({ hits: [] }));
   const [outdated, setOutdated] = useState(false);
   const [searches, again] = useReducer((n) => n + 1, 0);
+  const finished = useRef(/** @type {AbortSignal | null} */ (null)); // of the search whose result is shown
   useLayoutEffect(() => listen((event) => {
-    if (isGap(event)) again();
-    else if (outdates(api, text, result, event)) setOutdated(true);
+    if (!isGap(event) && outdates(api, text, result, event)) setOutdated(true);
   }), [result]);
   const { roots, barred, note } = api.session;
   /** @param {AbortSignal} signal */
@@ -56,8 +57,12 @@ function useHits({ api, text, values, hidden }, most) {
     /** @type {Brief[]} */
     const found = [];
     /** @param {boolean} done */
-    const show = (done) => signal.aborted || setResult(
-      { hits: found.slice(0, most), values: inValues, more: found.length > most, done });
+    function show(done) {
+      if (signal.aborted) return;
+      if (done) finished.current = signal;
+      else if (finished.current === signal) return;
+      setResult({ hits: found.slice(0, most), values: inValues, more: found.length > most, done });
+    }
     async function scan() {
       if (!roots.length || (barred && roots[0].key === api.names.top)) throw new ApiError(401, { message: note });
       for (const root of roots) {
@@ -81,7 +86,7 @@ function useHits({ api, text, values, hidden }, most) {
     }
     show(true);
   }
-  const { error } = useCurrent({ read, retry: 10000 }, [text, values, hidden, JSON.stringify(roots), searches]);
+  const { error } = useCurrent({ read, concerns: () => false, retry: 10000 }, [text, values, hidden, JSON.stringify(roots), searches]);
   return { ...result, done: result.done || !!error, error, outdated, again };
 }
 
