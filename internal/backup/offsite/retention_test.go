@@ -60,6 +60,26 @@ func (r *rig) plant(chains ...planted) (staying []string) {
 	return staying
 }
 
+// Release 1.3.0 leaves the signs of life behind when it removes a chain. Such a folder is no backup, and
+// has to go when it is old.
+func TestSignsOfLifeWithoutTheirChain(t *testing.T) {
+	r := newRig(t)
+	r.leader.retention = retention{day, 1, 0}
+	staying := r.plant(planted{2 * day, r.mark, "", false}, planted{2 * day, r.mark, baseName, true})
+	leftover := r.files("*")[0]
+	must.Succeed(t, os.WriteFile(leftover+"/alive-0000000001.age", nil, 0o600))
+
+	timelines, err := r.bucket.Timelines(t.Context())
+	must.Succeed(t, err)
+	if len(timelines) != 1 || len(timelines[0].Chains) != 1 {
+		t.Errorf("the timelines are %+v", timelines)
+	}
+	must.Succeed(t, r.leader.removeOld(t.Context()))
+	if got := r.files("*"); !slices.Equal(got, staying) {
+		t.Errorf("left are %v", got)
+	}
+}
+
 func TestWhichChainsAreRemoved(t *testing.T) {
 	const old, young, own, other = 2 * day, time.Hour, "MARK", "OTHER"
 	for name, c := range map[string]struct {
