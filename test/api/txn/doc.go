@@ -3,6 +3,6 @@
 // cluster/virtual cover transactions too.
 //
 // A share and a read of an earlier state must never show part of a transaction. The tests also cover
-// --atomic. If etcd or a release before 1.2.0 finds a transaction in the log, it has to refuse to start
-// instead of skipping that entry.
+// --atomic. If etcd finds a transaction in the log, it has to refuse to start instead of skipping that
+// entry.
 package txn

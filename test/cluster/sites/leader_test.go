@@ -163,7 +163,7 @@ func TestLeadershipWaitsForRoomOnTheOtherDisk(t *testing.T) {
 	r.awaitLeaderAt("a")
 }
 
-// handsOverTo starts a cluster of another program, and replaces its distant member.
+// The cluster begins on etcd, and Pando replaces its distant member.
 func TestEtcdIsHandedTheLeadership(t *testing.T) {
 	t.Parallel()
 	need.Test(t, need.Program("etcd"))

@@ -3,7 +3,7 @@
 // Package share tests large shares, which begin in steps, on real clusters.
 //
 // A share has to be completed even if members are killed. Afterwards the v2 API and the v3 API of each
-// member return the same keys, also in a cluster where one member still runs 1.0.0.
+// member return the same keys, also in a cluster where one member has never started.
 package share
 
 import (
