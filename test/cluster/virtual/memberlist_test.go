@@ -14,6 +14,7 @@ import (
 
 	"pando/config"
 	"pando/test/harness/inprocess"
+	"pando/test/harness/timing"
 )
 
 // listRoutes are the routes of the client port that list all members.
@@ -56,7 +57,7 @@ func startTogether(c *cluster) {
 		if m.process == nil {
 			started = append(started, m)
 			starting.Go(func() { _ = m.tryStart() }) // lists reports a failure
-			time.Sleep(atOnce)
+			timing.Hold(atOnce)
 		}
 	}
 	starting.Wait()

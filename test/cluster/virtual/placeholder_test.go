@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pando/internal/wait"
+	"pando/test/harness/timing"
 )
 
 // A founder that is absent at the first v3 write gets a placeholder, and is asked for its version when it
@@ -37,11 +38,11 @@ func TestFounderThatRacesItsPlaceholderIsAdmittedAtOnce(t *testing.T) {
 				c.network.Delay(10 * time.Millisecond)
 				founders := c.founders(3)
 				c.recover(founders[:2]...)
-				time.Sleep(wait.UntilBeat(time.Second)) // the members' next regular question is far away then
+				timing.Hold(wait.UntilBeat(time.Second)) // the members' next regular question is far away then
 				var writing sync.WaitGroup
 				defer writing.Wait()
 				writing.Go(func() {
-					time.Sleep(later)
+					timing.Hold(later)
 					founders[0].expect("POST", "/v3/kv/put", `{"key":"aw=="}`, 200, "")
 				})
 				founders[2].start()
