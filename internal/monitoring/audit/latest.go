@@ -56,7 +56,9 @@ type windowSearch struct {
 // run moves the window's start until the window has a few more records than are wanted.
 func (s *windowSearch) run(ctx context.Context) (Latest, error) {
 	last := s.question.UpTo.Entry
-	crowded, anyCrowded := uint64(0), false // the window that starts after crowded has too many records
+	// If crowded is before s.sparse, the window that starts after crowded had too many records. It
+	// may have few at the next try, because a member has stopped or has removed old files.
+	crowded := last
 	for start := last - min(last, firstWindow); ; {
 		most := firstWindow + windowGrowth*s.wanted
 		if s.sparse-start <= 1 {
@@ -65,13 +67,13 @@ func (s *windowSearch) run(ctx context.Context) (Latest, error) {
 		found, err := s.window(ctx, start, most)
 		switch {
 		case errors.Is(err, errCrowded):
-			crowded, anyCrowded = start, true
+			crowded = start
 		case err != nil:
 			return Latest{}, err
 		case found.Omitted > 0, start == 0:
 			return found, nil
 		}
-		if anyCrowded {
+		if crowded < s.sparse {
 			start = crowded + (s.sparse-crowded)/2
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"reflect"
 	"strings"
 	"sync/atomic"
@@ -82,6 +83,39 @@ func TestLatestReportsEachGapOnce(t *testing.T) {
 	must.Succeed(t, err)
 	if len(latest.Gaps) != 1 || latest.Gaps[0].Message+"\n" != want {
 		t.Errorf("the gaps are %v, want %q", latest.Gaps, want)
+	}
+}
+
+// A window that had too many records has none once the only member with these records has stopped.
+func TestLatestEndsIfAMemberStopsDuringTheSearch(t *testing.T) {
+	g := newGroup(t, 2, Options{Size: 64 << 20})
+	asker, other := g.members[0], g.members[1]
+	for range 4 * firstWindow {
+		g.entry++
+		other.record(other, g.entry, set("/refused"))
+		asker.record(other, g.entry)
+	}
+	for range firstWindow {
+		asker.apply(set("/busy"))
+	}
+	query := Query{Keys: KeyV2, Key: "/refused"}
+	asked := other.questions()
+	_, err := asker.cluster.Latest(t.Context(), query, 10)
+	must.Succeed(t, err)
+	questions, serve := *asked, other.serve
+	for answered := range questions {
+		*asked = 0
+		other.serve = func(ctx context.Context, question []byte) (int, []byte) {
+			if *asked == answered {
+				return http.StatusServiceUnavailable, nil
+			}
+			return serve(ctx, question)
+		}
+		latest, err := asker.cluster.Latest(t.Context(), query, 10)
+		must.Succeed(t, err)
+		if len(latest.Gaps) != 1 || latest.Gaps[0].Member != "m2" {
+			t.Errorf("after %d responses the gaps are %v, want one about m2", answered, latest.Gaps)
+		}
 	}
 }
 
