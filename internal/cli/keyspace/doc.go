@@ -19,6 +19,7 @@
 //	swap.go        a key and a directory that change places
 //	shared.go      shared keys that expire through the other API; sharedcopy.go mirrors them
 //	renewal.go     how a mirror renews the TTLs and leases of its copies
+//	window.go      how many writes or renewals are under way at a time
 //	v2.go          the v2 side; v2replica.go has its end of a mirror
 //	v2write.go     its writes, several at a time
 //	v2spill.go     its listings in bounded memory

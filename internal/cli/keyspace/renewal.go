@@ -1,40 +1,41 @@
 package keyspace
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 )
 
-const (
-	// renewers is how many copies a replica renews at the same time, because each renewal waits for a
-	// round trip to both clusters.
-	renewers = 64
-	// renewEvery is how long a replica writes before it renews the copies that are due.
-	renewEvery = 250 * time.Millisecond
-)
+// renewEvery is how long a replica writes before it renews the copies that are due.
+const renewEvery = 250 * time.Millisecond
 
-// renewAll calls renew for each copy, beginning with those that end first. It returns after the first
-// failure, when the calls that have begun have ended.
-func renewAll[T any](ctx context.Context, copies []T, end func(T) time.Time, renew func(T) error) error {
+// renewAll calls renew for each copy, beginning with those that end first. It makes several calls at
+// a time, because each waits for a round trip to both clusters. It returns after the first failure,
+// when the calls that have begun have ended.
+func renewAll[T any](ctx context.Context, w *window, copies []T, end func(T) time.Time, renew func(T) error) error {
 	slices.SortFunc(copies, func(a, b T) int { return end(a).Compare(end(b)) })
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	slots := make(chan struct{}, renewers)
-	var running sync.WaitGroup
+	results := make(chan result, maxWindow) // never closed
+	running := 0
+	var failed error
+	finishOne := func() {
+		r := <-results
+		running--
+		w.note(r.took)
+		failed = cmp.Or(failed, r.err)
+	}
 	for _, one := range copies {
-		slots <- struct{}{}
-		if ctx.Err() != nil {
+		for running >= w.size {
+			finishOne()
+		}
+		if failed != nil || ctx.Err() != nil {
 			break
 		}
-		running.Go(func() {
-			defer func() { <-slots }()
-			if err := renew(one); err != nil {
-				fail(err)
-			}
-		})
+		running++
+		go func() { results <- timed(func() error { return renew(one) }) }()
 	}
-	running.Wait()
-	return context.Cause(ctx)
+	for running > 0 {
+		finishOne()
+	}
+	return cmp.Or(context.Cause(ctx), failed)
 }

@@ -16,6 +16,7 @@ type v2Replica struct {
 	*V2
 	Mirror
 	refreshed time.Time
+	renewals  *window
 
 	mu sync.Mutex // guards ttls, because several keys are renewed at a time
 	// ttls are the keys that go by themselves. A refresh at the source is no event, so they are
@@ -43,7 +44,7 @@ var errLostContents = fmt.Errorf("%w: a directory has expired at the destination
 
 // Replica implements Space.
 func (v *V2) Replica(m Mirror) Replica {
-	return &v2Replica{V2: v, Mirror: m, ttls: map[string]expiry{}}
+	return &v2Replica{V2: v, Mirror: m, renewals: newWindow(v.Config().Timeout), ttls: map[string]expiry{}}
 }
 
 func (r *v2Replica) track(e expiry) {
@@ -153,7 +154,7 @@ func (r *v2Replica) due() (due []expiry) {
 }
 
 func (r *v2Replica) refreshAll(ctx context.Context, due []expiry) error {
-	err := renewAll(ctx, due, func(e expiry) time.Time { return e.end }, func(e expiry) error {
+	err := renewAll(ctx, r.renewals, due, func(e expiry) time.Time { return e.end }, func(e expiry) error {
 		if err := r.refresh(ctx, e); !IsWrongKind(err) {
 			return err
 		}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// slots limits the writes that are under way. They share a sync of the server's log.
-	slots = 64
+	// slots limits the size of the writes that are under way. Each write takes at least one slot.
+	slots = maxWindow
 	// slotBytes is how much of a value takes another slot. A small server refuses many large requests.
 	slotBytes = 16 << 10
 	// maxPostponed is how many removals of directories may wait for those of further keys.
@@ -27,7 +27,10 @@ func (v *V2) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteO
 	if !o.OneByOne {
 		writes = directoriesByLevel(writes)
 	}
-	p := pipeline{v: v, o: o, running: map[string]int{}, results: make(chan result, slots)}
+	p := pipeline{
+		v: v, o: o, window: newWindow(v.Config().Timeout),
+		running: map[string]int{}, results: make(chan finished, slots),
+	}
 	for w, err := range writes {
 		p.failed = cmp.Or(p.failed, err)
 		if p.failed != nil {
@@ -87,15 +90,16 @@ func directoriesByLevel(writes iter.Seq2[Write, error]) iter.Seq2[Write, error] 
 type pipeline struct {
 	v       *V2
 	o       WriteOptions
+	window  *window
 	running map[string]int // the slots that each key has taken
 	taken   int
-	results chan result // gets one for each write, and has room for all
+	results chan finished // gets one for each write, and has room for all
 	failed  error
 }
 
-type result struct {
+type finished struct {
 	Write
-	err error
+	result
 }
 
 // start begins a write as soon as it may, unless an earlier one has failed by then.
@@ -104,7 +108,7 @@ func (p *pipeline) start(ctx context.Context, w Write) {
 	if !w.Remove {
 		needed = min(slots, 1+len(w.Value)/slotBytes)
 	}
-	for len(p.results) > 0 || p.taken+needed > slots || p.isRelated(w.Key) {
+	for len(p.results) > 0 || !p.hasRoom(needed) || p.isRelated(w.Key) {
 		p.finishOne()
 	}
 	p.failed = cmp.Or(p.failed, context.Cause(ctx))
@@ -113,7 +117,11 @@ func (p *pipeline) start(ctx context.Context, w Write) {
 	}
 	p.running[w.Key] = needed
 	p.taken += needed
-	go func() { p.results <- result{w, p.v.write(ctx, w)} }()
+	go func() { p.results <- finished{w, timed(func() error { return p.v.write(ctx, w) })} }()
+}
+
+func (p *pipeline) hasRoom(needed int) bool {
+	return len(p.running) < p.window.size && p.taken+needed <= slots
 }
 
 func (p *pipeline) isRelated(key string) bool {
@@ -127,6 +135,7 @@ func (p *pipeline) isRelated(key string) bool {
 
 func (p *pipeline) finishOne() {
 	r := <-p.results
+	p.window.note(r.took)
 	p.taken -= p.running[r.Key]
 	delete(p.running, r.Key)
 	p.failed = cmp.Or(p.failed, p.o.finish(r.Write, r.err))

@@ -25,6 +25,7 @@ type v3Replica struct {
 	mirror     Mirror
 	tracked    map[int64]*trackedLease
 	refreshed  time.Time
+	renewals   *window
 	// found has the leases of the keys that a comparison has found at the destination.
 	found map[int64]bool
 }
@@ -46,6 +47,7 @@ type trackedLease struct {
 func (v *V3) Replica(m Mirror) Replica {
 	return &v3Replica{
 		source: m.Source.(*V3), to: v, mirror: m, tracked: map[int64]*trackedLease{}, found: map[int64]bool{},
+		renewals: newWindow(v.v2.Config().Timeout),
 	}
 }
 
@@ -124,7 +126,7 @@ func (r *v3Replica) refresh(ctx context.Context) error {
 			due = append(due, lease)
 		}
 	}
-	err := renewAll(ctx, due, func(l *trackedLease) time.Time { return l.expires },
+	err := renewAll(ctx, r.renewals, due, func(l *trackedLease) time.Time { return l.expires },
 		func(l *trackedLease) error { return r.follow(ctx, l) })
 	maps.DeleteFunc(r.tracked, func(_ int64, l *trackedLease) bool { return l.ended })
 	r.refreshed = time.Now()
