@@ -43,14 +43,14 @@ func (d *Database) CopyRecords(after, upTo uint64, bytes int) (copies []Record) 
 	return copies
 }
 
-// Leased returns the keys below a directory that had a lease at a revision or, if that is
+// Leased returns the keys in the range [from, end) that had a lease at a revision or, if that is
 // compacted, at the oldest one there is. Any goroutine may call it.
-func (d *Database) Leased(ctx context.Context, dir string, revision int64) (keys []string, err error) {
+func (d *Database) Leased(ctx context.Context, from, end string, revision int64) (keys []string, err error) {
 	d.AwaitShown()
-	for next := dir + "/"; d.IsOpen(); {
+	for next := from; d.IsOpen(); {
 		read := d.kv.Read(mvcc.ConcurrentReadTxMode, traceutil.TODO())
 		at := min(max(revision, read.FirstRev(), FirstRevision), read.Rev())
-		page, err := read.Range(ctx, []byte(next), []byte(dir+"0"), mvcc.RangeOptions{Rev: at, Limit: maxPage})
+		page, err := read.Range(ctx, []byte(next), []byte(end), mvcc.RangeOptions{Rev: at, Limit: maxPage})
 		read.End()
 		if errors.Is(err, mvcc.ErrCompacted) {
 			continue

@@ -53,7 +53,11 @@ func (p *Past) Leased(ctx context.Context, s *State, key string) ([]string, erro
 		return 0
 	}
 	for _, dir := range SharesAt(s.View, key) {
-		leased, err := p.member.Database().Leased(ctx, dir, int64(s.revision))
+		from, end := dir+"/", dir+"0"
+		if strings.HasPrefix(key, from) { // a mirror asks for each key, so the rest of the share is not read
+			from, end = key, key+"0"
+		}
+		leased, err := p.member.Database().Leased(ctx, from, end, int64(s.revision))
 		if err != nil {
 			return nil, err
 		}
