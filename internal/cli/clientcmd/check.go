@@ -67,7 +67,8 @@ func (l commandLine) checkDashes() error {
 	case dashes < len(own):
 		return fmt.Errorf("%s is missing before --", own[dashes])
 	case dashes > len(own):
-		return errors.New("there are too many arguments before --. Quote an argument that has spaces")
+		return errors.New("there are too many arguments before --. Quote an argument that has spaces. " +
+			"If that -- belongs to the command, put another -- in front of the command")
 	case l.cmd.rest > 0 && len(l.words) == dashes:
 		return errors.New("COMMAND is missing after --")
 	}
