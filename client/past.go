@@ -43,7 +43,8 @@ type Past struct {
 	// ExpiresAbove says that a directory above the key has a TTL.
 	ExpiresAbove bool `json:"expiresAbove"`
 	// Shares are the shared directories at, above and below the key. Timed are the keys in them that
-	// expire although their nodes do not say so. Only a recursive read has both.
+	// expire although their nodes do not say so. Only a recursive read has both; a read of a
+	// single key has Timed.
 	Shares []string `json:"shares"`
 	Timed  []string `json:"timed"`
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -247,11 +248,17 @@ type pastFacts struct {
 func (q *request) factsOf(s *past.State) (pastFacts, error) {
 	key := wire.ClientKey(q.cmd.Path)
 	facts := pastFacts{Index: s.View.Index, Time: s.Time.UTC(), ExpiresAbove: s.ExpiresAbove(key)}
-	if !q.cmd.Recursive { // the client need not have the right to the names below
+	n, missing := s.View.Lookup(q.cmd.Path)
+	isKey := missing == nil && !n.Dir()
+	if !q.cmd.Recursive && !isKey {
 		return facts, nil
 	}
 	leased, err := q.Past.Leased(q.r.Context(), s, key)
 	facts.Timed = shownTo(q.added, key, append(leased, s.Expiring(key)...))
+	if !q.cmd.Recursive { // the client need not have the right to the names below
+		facts.Timed = slices.DeleteFunc(facts.Timed, func(k string) bool { return k != key })
+		return facts, err
+	}
 	facts.Shares = shownTo(q.added, key, past.SharesAt(s.View, key))
 	return facts, err
 }

@@ -55,8 +55,13 @@ func (v *V2) AskOtherAPI(ctx context.Context, n *client.Node, choice SharedExpir
 	if err != nil || !shared {
 		return err
 	}
-	o := client.GetOptions{Recursive: true, Quorum: true, NamesOnly: true}
-	l, err := v.readShared(ctx, n.Key, ReadOptions{GetOptions: o, Shared: choice})
+	// A 1.12 server tells of a lease only in a recursive read, which the right to one key does not cover.
+	o := ReadOptions{GetOptions: client.GetOptions{Recursive: true, Quorum: true, NamesOnly: true}, Shared: choice}
+	l, err := v.readShared(ctx, n.Key, o)
+	if client.IsCode(err, client.CodeUnauthorized) {
+		o.Recursive = false
+		l, err = v.readShared(ctx, n.Key, o)
+	}
 	if IsMissing(err) && choice == AddSharedExpiry { // it has just gone, so its copy must not stay
 		limitTTL(n, 1)
 		return nil
