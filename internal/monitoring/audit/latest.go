@@ -8,7 +8,7 @@ import (
 
 const (
 	// firstWindow is how many of the newest log entries are searched first. Each further window is
-	// windowGrowth times as long.
+	// windowGrowth times as long, or as short.
 	firstWindow  = 1024
 	windowGrowth = 16
 )
@@ -73,15 +73,24 @@ func (s *windowSearch) run(ctx context.Context) (Latest, error) {
 		case found.Omitted > 0, start == 0:
 			return found, nil
 		}
-		if crowded < s.sparse {
-			start = crowded + (s.sparse-crowded)/2
-			continue
-		}
-		start = last - min(last, windowGrowth*(last-start))
-		if start < s.first.reached.Entry {
-			start = 0
-		}
+		start = s.nextStart(start, crowded)
 	}
+}
+
+// nextStart shrinks or grows the window until one was crowded and one was sparse. Then it bisects.
+func (s *windowSearch) nextStart(start, crowded uint64) uint64 {
+	last := s.question.UpTo.Entry
+	if s.sparse == last {
+		return last - max(1, (last-start)/windowGrowth)
+	}
+	if crowded < s.sparse {
+		return crowded + (s.sparse-crowded)/2
+	}
+	start = last - min(last, windowGrowth*(last-start))
+	if start < s.first.reached.Entry {
+		return 0
+	}
+	return start
 }
 
 // window returns the last records after the entry start. If it omits none, start becomes s.sparse.

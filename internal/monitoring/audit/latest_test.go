@@ -48,7 +48,7 @@ func TestLatestIsTheEndOfTheHistory(t *testing.T) {
 	}
 	other.apply(wide...)
 	asked := other.questions()
-	for dir, mostQuestions := range map[string]int{"/busy": 4, "/was-busy": 35, "/quiet": 1, "/none": 1, "/long": 10, "/wide": 60} {
+	for dir, mostQuestions := range map[string]int{"/busy": 4, "/was-busy": 35, "/quiet": 1, "/none": 1, "/long": 10, "/wide": 25} {
 		query := Query{Keys: KeyV2, Key: dir, Recursive: true}
 		all, _ := asker.history(query)
 		*asked = 0
