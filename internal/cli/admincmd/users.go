@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"pando/client"
@@ -131,7 +132,11 @@ func UserRevoke(f *flags.Set) session.Action { return changeRoles(f, keyspace.Ac
 func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, string, []string) error) session.Action {
 	var names []string
 	f.Repeatable("roles", "`Names` of roles, separated by commas. May be repeated.", func(text string) error {
-		names = append(names, strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' })...)
+		for name := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ' ' }) {
+			if !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
 		return nil
 	})
 	return func(ctx context.Context, s *session.Session, words []string) error {
