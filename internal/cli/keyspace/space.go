@@ -172,6 +172,8 @@ type Replica interface {
 	Track(ctx context.Context, n *client.Node) error
 	// Found is called for each node of the destination during a copy.
 	Found(n *client.Node)
+	// Spared is called if the source has removed a directory, but the copy of that directory stays.
+	Spared(dir string)
 	// Write writes the differences that a copy has found.
 	Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error
 	// Repeat writes events. It leaves out what is there already, so that two mirrors in opposite

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -30,6 +31,9 @@ type expiry struct {
 	end    time.Time
 	notice time.Duration // how long before the end the source is looked at
 	dir    bool
+	// leftover marks a directory that the source may lack. A new key can bring the directory back
+	// without a TTL, and no event says so.
+	leftover bool
 }
 
 func expiryOf(n *client.Node) expiry {
@@ -69,7 +73,41 @@ func (r *v2Replica) Track(_ context.Context, n *client.Node) error {
 	return nil
 }
 
-func (*v2Replica) Found(*client.Node) {}
+func (r *v2Replica) Found(n *client.Node) {
+	if !n.Dir || n.TTL == 0 || r.Once {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, tracked := r.ttls[n.Key]; !tracked {
+		e := expiryOf(n)
+		e.leftover = true
+		r.ttls[n.Key] = e
+	}
+}
+
+func (r *v2Replica) Spared(dir string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for key, e := range r.ttls {
+		if e.dir && Within(key, dir) {
+			e.leftover = true
+			r.ttls[key] = e
+		}
+	}
+}
+
+// recheckAbove makes the leftover directories above a key due, because the source has them again.
+func (r *v2Replica) recheckAbove(key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for dir := path.Dir(key); len(dir) > 1; dir = path.Dir(dir) {
+		if e := r.ttls[dir]; e.leftover {
+			e.notice = time.Until(e.end)
+			r.ttls[dir] = e
+		}
+	}
+}
 
 // Write also refreshes, because a large copy takes longer than many TTLs last.
 func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
@@ -117,6 +155,7 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 	if tracked.lostContents() && w.ModifiedIndex != w.CreatedIndex { // a new directory has no contents
 		return errLostContents
 	}
+	r.recheckAbove(w.Key)
 	if w.TTL > 0 {
 		r.track(expiryOf(w.Node))
 	}
@@ -171,8 +210,7 @@ func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 	gone := IsMissing(err) || (err == nil && source.Node.Dir != e.dir)
 	switch {
 	case gone && e.dir && time.Now().Before(e.end):
-		// A new key can bring the directory back without a TTL, and no event would say so.
-		e.notice /= 2
+		e.leftover, e.notice = true, time.Until(e.end)/2
 		r.track(e)
 		return nil
 	case gone:

@@ -57,6 +57,8 @@ func (r *v3Replica) Found(n *client.Node) {
 	}
 }
 
+func (*v3Replica) Spared(string) {}
+
 // Track also refreshes, because a large copy takes longer than many leases last. A new lease waits
 // for the next refresh, which copies many leases at a time.
 func (r *v3Replica) Track(ctx context.Context, n *client.Node) error {

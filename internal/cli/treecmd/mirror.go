@@ -160,10 +160,16 @@ func (m *mirroring) writesFor(events []*client.Response) []keyspace.Write {
 		if w.Remove && event.PrevNode != nil {
 			w.Dir = event.PrevNode.Dir // the node of an expiry may not say so
 		}
+		removesAll := w.Remove && w.Dir && keyspace.Within(m.from.dir, event.Node.Key)
 		switch {
-		case w.Remove && !m.prune:
-		case w.Remove && w.Dir && keyspace.Within(m.from.dir, event.Node.Key):
+		case removesAll && m.prune:
 			m.refill.begin() // v2 sends no events for the directory's contents
+		case removesAll:
+			m.replica.Spared(m.to.dir)
+		case w.Remove && !m.prune:
+			if w.Dir {
+				m.replica.Spared(w.Key)
+			}
 		case m.from.shows(event.Node.Key):
 			writes = append(writes, w)
 		}

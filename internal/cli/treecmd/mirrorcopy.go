@@ -159,6 +159,10 @@ func checkLoss(source, destination keyspace.Nodes) error {
 }
 
 func (m *mirroring) writeDifferences(ctx context.Context, c comparison) (summary tally, err error) {
+	c.have = keyspace.Map(c.have, func(n *client.Node) (*client.Node, bool) {
+		m.replica.Found(n)
+		return n, true
+	})
 	source := c.want
 	c.want = func(yield func(*client.Node, error) bool) {
 		for n, err := range source {

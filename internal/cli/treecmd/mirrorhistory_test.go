@@ -217,11 +217,20 @@ func TestMirrorRestoresADirectoryThatExpiredTooEarly(t *testing.T) {
 
 // The directory comes back without an event of its own, and so must not keep the old TTL.
 func TestMirrorDropsTheTTLOfARecreatedDirectory(t *testing.T) {
-	m := startMirrored(t, false, false, "mkdir /top/from")
-	clitest.Run(t, m.server, "mkdir --ttl 3 /top/from/d")
-	m.converges()
-	_, err := m.space.Delete(t.Context(), "/top/from", client.DeleteOptions{Recursive: true})
-	must.Succeed(t, err)
+	for _, removed := range []string{"/top", "/top/from", "/top/from/d"} {
+		t.Run(removed, func(t *testing.T) {
+			m := startMirrored(t, false, false, "mkdir /top/from")
+			clitest.Run(t, m.server, "mkdir --ttl 1h /top/from/d")
+			m.converges()
+			clitest.Run(t, m.server, "rm -r "+removed, "set /top/from/d/deep/k 1")
+			m.converges()
+		})
+	}
+}
+
+// The directory was removed at the source before this mirror began.
+func TestMirrorDropsTheTTLOfALeftoverDirectory(t *testing.T) {
+	m := startMirrored(t, false, false, "mkdir /top/from", "mkdir --ttl 1h /to/d")
 	clitest.Run(t, m.server, "set /top/from/d/k 1")
 	m.converges()
 }

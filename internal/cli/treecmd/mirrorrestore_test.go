@@ -1,6 +1,7 @@
 package treecmd_test
 
 import (
+	"errors"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/client"
+	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -141,4 +144,20 @@ func TestTwoMirrorsRestoreTheKeysOfOneLease(t *testing.T) {
 		to.awaitNames(t, "--v3", "a")
 	})
 	to.awaitNames(t, "--v3", "a b")
+}
+
+// A comparison finds a key unchanged, but the copy of its lease ends before the mirror first renews it.
+func TestReplicaNoticesALeaseThatEndsDuringTheComparison(t *testing.T) {
+	t.Parallel()
+	from, to := server.Start(t, server.Options{}), server.Start(t, server.Options{})
+	lease, err := content.Connect(t, from.Endpoint).Grant(t.Context(), 3600)
+	must.Succeed(t, err)
+	mirror := keyspace.Mirror{Source: clitest.SpaceOf(t, from, true, ""), From: "/", To: "/"}
+	replica := clitest.SpaceOf(t, to, true, "").Replica(mirror)
+	key := &client.Node{Key: "/k", Lease: int64(lease.ID)}
+	replica.Found(key)
+	must.Succeed(t, replica.Track(t.Context(), key))
+	if err := replica.Refresh(t.Context()); !errors.Is(err, keyspace.ErrGap) {
+		t.Errorf("got %v, want a gap", err)
+	}
 }
