@@ -204,6 +204,7 @@ type request struct {
 	patience     time.Duration // for the answer, if that is longer than Config.Timeout
 	final        bool          // whatever the first one says that answers counts
 	recent       bool          // earlier releases and etcd lack the route, so a 404 counts only from the last one
+	probe        bool          // only the arrival of a response matters, not its sender
 	reads        bool          // it changes nothing, whatever its method
 }
 

@@ -129,7 +129,7 @@ func (p *prober) memberResponds(ctx context.Context) bool {
 	if at < 0 {
 		return true
 	}
-	resp, _, err := p.client.try(ctx, all[at], request{method: http.MethodGet, path: "/version"})
+	resp, _, err := p.client.try(ctx, all[at], request{method: http.MethodGet, path: "/version", probe: true})
 	if err == nil {
 		_ = resp.Close()
 	} else if ctx.Err() == nil {

@@ -16,6 +16,9 @@ var ownField = regexp.MustCompile(`"(action|node|results|members|clientURLs|reco
 
 // checkSender fails for a success that may come from any web server, as at a mistyped port.
 func (r *request) checkSender(resp *reply) error {
+	if r.probe {
+		return nil
+	}
 	if !succeeded(resp.StatusCode) || resp.fromMember() {
 		return nil
 	}
