@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/test/harness/timing"
 )
 
 // hashingServer takes as long for each request as etcd takes to hash a password, and has one core.
@@ -20,7 +21,7 @@ func hashingServer(t *testing.T) *V2 {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		core.Lock()
 		defer core.Unlock()
-		time.Sleep(hashing)
+		timing.Hold(hashing)
 		io.WriteString(w, `{"action":"set","node":{"key":"/k","value":"v","ttl":60,"expiration":"2100-01-01T00:00:00Z"}}`)
 	}))
 	t.Cleanup(server.Close)

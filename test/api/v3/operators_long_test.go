@@ -50,8 +50,11 @@ func TestStandbyOutlastsTheRelease(t *testing.T) {
 	for range 20 {
 		old.MustPut("/until", "a snapshot covers the addition")
 	}
+	old.Stop() // first, because 1.0 would promote the learner if it became the leader
 	for _, m := range voters {
-		m.Stop()
+		if m != old {
+			m.Stop()
+		}
 		m.Become(cluster.At(t, ""))
 	}
 	for _, m := range voters {
