@@ -47,8 +47,9 @@ func (f *follower) output() string {
 	return string(text)
 }
 
-// wrongKind matches the errors for a key in the place of a directory, or the reverse.
-var wrongKind = regexp.MustCompile(`(?m)^Error: .*Not a (file|directory)`)
+// wrongKind matches the errors for a key in the place of a directory, or the reverse. The name
+// in the error may have a line break.
+var wrongKind = regexp.MustCompile(`(?ms)^Error: .*Not a (file|directory)`)
 
 func (h *history) mirror(prune bool) *follower {
 	to := plainCopy
