@@ -98,10 +98,14 @@ func TestCommandsFindTheMember(t *testing.T) {
 	home := t.TempDir()
 	a := managed.Launch(t, server.Options{Name: "a", Dir: filepath.Join(home, "a.etcd"), Bootstrap: []string{"--init"}})
 	a.Await(t)
-	for _, args := range []string{"env", "env --name a", "--name a env", "--data-dir=a.etcd env", "--data-dir a.etcd env --name b"} {
+	for args, want := range map[string]string{
+		"env": a.Endpoint, "env --name a": a.Endpoint, "--name a env": a.Endpoint, "--data-dir=a.etcd env": a.Endpoint,
+		"--data-dir a.etcd env --name b": "have no effect with --data-dir",
+	} {
 		cmd := exec.CommandContext(t.Context(), server.Build(t), strings.Fields(args)...)
 		cmd.Dir, cmd.Env = home, []string{}
-		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), a.Endpoint) {
+		out, err := cmd.CombinedOutput()
+		if succeeds := want == a.Endpoint; (err == nil) != succeeds || !strings.Contains(string(out), want) {
 			t.Errorf("pando %s: %v\n%s", args, err, out)
 		}
 	}
