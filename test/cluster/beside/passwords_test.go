@@ -101,7 +101,11 @@ func TestPasswords(t *testing.T) {
 			g.honoursTokens(a, learner)
 			all := " --endpoints " + a.Endpoint + "," + learner.Endpoint
 			run(t, 0, "migrate check -u root:secret"+all, learner.Name+": Pando")
-			run(t, 0, "migrate status -u root:secret"+all, "learner", "last agreed")
+			if strict {
+				run(t, 0, "migrate status -u root:secret"+all, "learner", "last agreed")
+			} else {
+				run(t, 4, "migrate status -u root:secret"+all, "learner", "last agreed", "no voting Pando starts")
+			}
 			run(t, 4, "migrate status"+all, "credentials")
 			if strict {
 				g.votesWithPasswords(a, b, learner)
