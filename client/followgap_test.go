@@ -93,7 +93,7 @@ func TestFollowNoticesAnotherState(t *testing.T) {
 				server.Pando(t, "restore", backup, "--data-dir", o.Dir, "--bump-index", "100",
 					"--initial-cluster", "default="+s.Peer, "--initial-advertise-peer-urls", s.Peer)
 			}
-			s = server.Start(t, o)
+			server.Start(t, o)
 			if restored {
 				f.expect("delete /a/begin")
 			} else {

@@ -65,6 +65,7 @@ func TestRecord(t *testing.T) {
 func recordPlain(t *testing.T, r release, binary, dir string) {
 	o := server.Options{Binary: binary, Dir: filepath.Join(dir, plainDir), Args: []string{"--snapshot-count=50"}}
 	if r.atLeast("1.3.0") {
+		//lint:ignore SA1019 The fixtures have the kind of key that users of these releases made.
 		key, err := age.GenerateX25519Identity()
 		must.Succeed(t, err, os.WriteFile(filepath.Join(dir, bucketKey), fmt.Appendln(nil, key), 0o600))
 		o.Args = append(o.Args, "--backup-key", filepath.Join(dir, bucketKey),

@@ -15,7 +15,10 @@ func TestProxyAsksAForwardProxyForTheMember(t *testing.T) {
 	address := server.FreeAddr(t)
 	member := server.Start(t, server.Options{Client: address, Args: []string{"--advertise-client-urls", proxiedURL(address)}})
 	o := server.Proxy("default=" + member.Peer)
-	forward := &httputil.ReverseProxy{Director: func(r *http.Request) { r.URL.Host = address }}
+	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Host = address
+		r.Out.Header = r.In.Header // a forward proxy passes on X-Forwarded-Host too
+	}}
 	o.Env = []string{forwardProxy(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.RequestURI, proxiedURL(address)+"/") {
 			t.Errorf("the forward proxy is asked for %s, want the member", r.RequestURI)
