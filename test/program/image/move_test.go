@@ -54,7 +54,9 @@ func TestThreeMembersMoveAndGoBack(t *testing.T) {
 			edit("volume", `services: {etcd3: {volumes: ["./etcd3-data:/var/lib/etcd/etcd3.etcd"]}}`)
 		}
 		edit(name, block("container-service"))
-		sh.Must(t, shell+block("container-replace"), "pando 1.")
+		// DNS may lack a new container for a moment. The last command then advises running it again.
+		sh.Must(t, shell+strings.TrimSpace(block("container-replace"))+" || [ $? = 4 ]", "pando 1.")
+		sh.Await(t, shell+"podman exec "+name+` pando migrate status "${client[@]}"`, "pando 1.")
 		awaitHealthy(t, name)
 		sh.Await(t, "podman exec "+name+" etcdctl endpoint health")
 		w.check(t)
