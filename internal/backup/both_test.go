@@ -336,9 +336,9 @@ func TestBumpedRevision(t *testing.T) {
 	pando(t, "--endpoints", s.Endpoint, "backup", file)
 	refused(t, "cannot be raised", "restore", file, "--data-dir", newPath(t), "--bump-index", "9223372036854775807")
 	peer := server.FreeAddr(t)
-	for _, members := range []string{"", "default=http://" + peer} {
+	for _, members := range [][]string{nil, {"--initial-cluster", "default=http://" + peer}} {
 		o := server.Options{Dir: newPath(t), Peer: peer}
-		pando(t, "restore", file, "--data-dir", o.Dir, "--bump-index", "1000", "--initial-cluster", members)
+		pando(t, append([]string{"restore", file, "--data-dir", o.Dir, "--bump-index", "1000"}, members...)...)
 		for round := range int64(2) {
 			s := server.Start(t, o)
 			c := content.Connect(t, s.Endpoint)

@@ -24,7 +24,7 @@ func TestV3OverMutualTLS(t *testing.T) {
 		TLS:  &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{pair.TLS}},
 		Args: append(strings.Fields(files), "--enable-v3", "--client-cert-auth", "--trusted-ca-file", ca.File),
 	})
-	flags := fmt.Sprintf("--endpoints %s --ca-file %s %s --clients 4 --watchers 3", s.Endpoint, ca.File, files)
+	flags := fmt.Sprintf("--endpoints %s --ca-file %s %s --clients 4", s.Endpoint, ca.File, files)
 	for _, c := range []struct {
 		line             string
 		requests, errors int64
@@ -43,8 +43,8 @@ func TestV3OverMutualTLS(t *testing.T) {
 		{"txn --v3 --keys 4 --count 12 --prepared", 12, 0},
 		{"renew --v3 --count 12", 12, 0},
 		{"lease --v3 --count 8", 8, 0},
-		{"watch-one --v3 --count 4", 12, 0},
-		{"watch-each --v3 --count 8", 8, 0},
+		{"watch-one --v3 --watchers 3 --count 4", 12, 0},
+		{"watch-each --v3 --watchers 3 --count 8", 8, 0},
 	} {
 		if r := run(t, "%s %s", c.line, flags); r.Requests != c.requests || r.Errors != c.errors {
 			t.Errorf("%s: %d requests, %d errors: %q", c.line, r.Requests, r.Errors, r.ErrorExamples)
