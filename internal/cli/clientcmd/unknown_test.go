@@ -44,7 +44,7 @@ func TestAnUnknownOutcomeIsCalledUnknown(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	s, backup := server.Start(t, server.Options{}), filepath.Join(t.TempDir(), "backup")
-	clitest.Run(t, s, "set --v3 /d/a 1", "backup "+backup, "set /d/a 1", "set --v3 /d/a 2")
+	clitest.Run(t, s, "user add root:pw", "set --v3 /d/a 1", "backup "+backup, "set /d/a 1", "set --v3 /d/a 2")
 	calls := []string{"member add m http://" + server.FreeAddr(t), "share /s", "lock l"}
 	for _, call := range []string{
 		"set /d/a 3", "mv --atomic /d/a /d/b", "cp /d/a /d/b", "user add u:p", "auth enable",
