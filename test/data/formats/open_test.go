@@ -33,6 +33,9 @@ func TestEveryFormatOpensWhole(t *testing.T) {
 func opensWhole(t *testing.T, dir string) {
 	var want shown
 	must.Succeed(t, json.Unmarshal(must.Read(t, filepath.Join(dir, shownFile)), &want))
+	if want.V3 != nil {
+		want.V3.EvenSpaces()
+	}
 	if len(want.Recent) > 0 {
 		t.Run("recent", func(t *testing.T) { remembersTheLastHour(t, filepath.Join(dir, plainDir), want) })
 	}

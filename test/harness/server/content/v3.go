@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -80,6 +81,15 @@ func ReadV3(t testing.TB, endpoint string, since int64) V3 {
 	}
 	s.Hash = hash.Hash
 	s.readLeases(t, ctx, c)
+	if since <= s.Revision { // a watch from a later revision would wait in vain
+		s.readEvents(t, ctx, c, endpoint, since)
+	}
+	s.EvenSpaces()
+	return s
+}
+
+func (s *V3) readEvents(t testing.TB, ctx context.Context, c *clientv3.Client, endpoint string, since int64) {
+	t.Helper()
 	for w := range c.Watch(clientv3.WithRequireLeader(ctx), "", clientv3.WithPrefix(), clientv3.WithRev(since)) {
 		if w.Err() != nil {
 			t.Fatalf("the events of %s: %v", endpoint, w.Err())
@@ -91,7 +101,18 @@ func ReadV3(t testing.TB, endpoint string, since int64) V3 {
 			break
 		}
 	}
-	return s
+}
+
+var wideGap = regexp.MustCompile(`  (\w+:)`)
+
+// EvenSpaces leaves one space between the fields of a line. Protobuf's text has one or two spaces,
+// depending on the program's hash, so a recorded state would otherwise differ at random.
+func (s *V3) EvenSpaces() {
+	for _, lines := range [][]string{s.Keys, s.Events} {
+		for i, line := range lines {
+			lines[i] = wideGap.ReplaceAllString(line, " $1")
+		}
+	}
 }
 
 func (s *V3) readLeases(t testing.TB, ctx context.Context, c *clientv3.Client) {
