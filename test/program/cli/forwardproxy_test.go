@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -100,7 +99,9 @@ func TestMigrateCheckWarnsOfAForwardProxy(t *testing.T) {
 		cmd := exec.Command(server.Build(t), "migrate", "check", "--endpoints", members[0].Endpoint+","+members[1].Endpoint)
 		cmd.Env = append(os.Environ(), variable, "NO_PROXY="+noProxy)
 		out, err := cmd.CombinedOutput()
-		must.Succeed(t, err)
+		if (err != nil) != warns { // the proxy refuses /health too, which is an obstacle
+			t.Errorf("with NO_PROXY=%s: %v\n%s", noProxy, err, out)
+		}
 		for _, text := range []string{proxyWarning(peers[0]), proxyWarning(peers[1]), "NO_PROXY"} {
 			if strings.Contains(string(out), text) != warns {
 				t.Errorf("with NO_PROXY=%s, %q should be there: %t\n%s", noProxy, text, warns, out)

@@ -46,7 +46,7 @@ dump-log --data-dir DIR | /d/a
 rm /d/e | "action":"delete"
 undo /d --from b.snap --yes | "created":1
 mirror --once URL/d URL/m | "created":3
-import --to /m --dry-run | {"action":"change","key":"/m/a","value":"9"}
+import --to /m --dry-run | {"action":"change","key":"/m/a","value":"9","prevValue":"1"}
 import --to /m | "changed":1
 diff /d URL/m | "action":"change"
 lock l & | "key":"/_locks/l/

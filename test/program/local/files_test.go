@@ -172,7 +172,7 @@ func compose(t *testing.T, dir string, profiles ...string) (all []process, addre
 		if _, declared := file.Volumes[volume]; !declared || at != image.env["PANDO_DEFAULT_DATA_DIR"] {
 			t.Errorf("%s: volume %q at %q", name, volume, at)
 		}
-		if _, port, _ := strings.Cut(s.Ports[0], ":"); port != "2379" {
+		if !strings.HasPrefix(s.Ports[0], "127.0.0.1:") || !strings.HasSuffix(s.Ports[0], ":2379") {
 			t.Errorf("%s publishes %q", name, s.Ports)
 		}
 		own := fmt.Sprintf("//127.0.0.%d:", 11+i)
