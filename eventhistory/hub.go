@@ -130,11 +130,11 @@ func (h *Hub) Watch(targets []Target, stream bool, waitIndex uint64, wake func()
 	w.place = placeOf(targets[0], w)
 	if len(targets) > 1 {
 		w.others = make([]place, 0, len(targets)-1)
-		seen := map[Target]bool{targets[0]: true}
+		seen := map[place]bool{w.place: true}
 		for _, t := range targets[1:] {
-			if !seen[t] { // twice in one list, it could not be taken off it
-				seen[t] = true
-				w.others = append(w.others, placeOf(t, w))
+			if p := placeOf(t, w); !seen[p] { // twice in one list, it could not be taken off it
+				seen[p] = true
+				w.others = append(w.others, p)
 			}
 		}
 	}

@@ -91,6 +91,19 @@ func TestEveryWatcherIsTold(t *testing.T) {
 	}
 }
 
+// Hidden means nothing without Recursive, so both targets belong in one list.
+func TestRepeatedTargetDoesNotHideLaterWatchers(t *testing.T) {
+	b := newBench(t, 10)
+	first, err := b.hub.Watch([]Target{{Path: "/k"}, {Path: "/k", Hidden: true}}, false, 0, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	second := b.watch("/k", false, false, 0)
+	b.set("/k")
+	b.wants(first, 1)
+	b.wants(second, 1)
+}
+
 // Section 15.3: a watch beyond the current index passes over the events below it, live.
 func TestWaitForAnIndexToCome(t *testing.T) {
 	b := newBench(t, 10)

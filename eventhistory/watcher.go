@@ -25,7 +25,7 @@ type place struct {
 }
 
 func placeOf(t Target, w *Watcher) place {
-	return place{path: t.Path, recursive: t.Recursive, hidden: t.Hidden, watcher: w}
+	return place{path: t.Path, recursive: t.Recursive, hidden: t.Hidden && t.Recursive, watcher: w}
 }
 
 // Watcher is one client's wait for events. One goroutine uses it; it has to be closed.
