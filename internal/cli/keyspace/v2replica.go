@@ -37,7 +37,7 @@ type expiry struct {
 }
 
 func expiryOf(n *client.Node) expiry {
-	ttl := time.Duration(n.TTL) * time.Second
+	ttl := time.Duration(TTLOfCopy(n)) * time.Second
 	return expiry{key: n.Key, end: time.Now().Add(ttl), notice: ttl / 2, dir: n.Dir}
 }
 
@@ -74,7 +74,7 @@ func (r *v2Replica) Track(_ context.Context, n *client.Node) error {
 }
 
 func (r *v2Replica) Found(n *client.Node) {
-	if !n.Dir || n.TTL == 0 || r.Once {
+	if !n.Dir || !Expires(n) || r.Once {
 		return
 	}
 	r.mu.Lock()
@@ -97,16 +97,16 @@ func (r *v2Replica) Spared(dir string) {
 	}
 }
 
-// recheckAbove makes the leftover directories above a key due, because the source has them again.
-func (r *v2Replica) recheckAbove(key string) {
+// leftoversAbove returns the leftover directories that contain a key.
+func (r *v2Replica) leftoversAbove(key string) (above []expiry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for dir := path.Dir(key); len(dir) > 1; dir = path.Dir(dir) {
 		if e := r.ttls[dir]; e.leftover {
-			e.notice = time.Until(e.end)
-			r.ttls[dir] = e
+			above = append(above, e)
 		}
 	}
+	return above
 }
 
 // Write also refreshes, because a large copy takes longer than many TTLs last.
@@ -155,7 +155,10 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 	if tracked.lostContents() && w.ModifiedIndex != w.CreatedIndex { // a new directory has no contents
 		return errLostContents
 	}
-	r.recheckAbove(w.Key)
+	// A leftover directory could expire right after the write, and take the key along.
+	if err := r.refreshAll(ctx, r.leftoversAbove(w.Key)); err != nil {
+		return err
+	}
 	if w.TTL > 0 {
 		r.track(expiryOf(w.Node))
 	}
@@ -170,14 +173,14 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 	return r.write(ctx, w)
 }
 
-func (r *v2Replica) Refresh(ctx context.Context) error { return r.refreshAll(ctx, r.due()) }
+func (r *v2Replica) Refresh(ctx context.Context) error { return r.refreshRound(ctx, r.due()) }
 
 // refreshBetweenWrites leaves out the directories that a copy may still have to create.
 func (r *v2Replica) refreshBetweenWrites(ctx context.Context) error {
 	if time.Since(r.refreshed) < renewEvery {
 		return nil
 	}
-	return r.refreshAll(ctx, slices.DeleteFunc(r.due(), func(e expiry) bool { return e.dir && e.end.IsZero() }))
+	return r.refreshRound(ctx, slices.DeleteFunc(r.due(), func(e expiry) bool { return e.dir && e.end.IsZero() }))
 }
 
 // due returns the nodes whose time is half over.
@@ -192,15 +195,20 @@ func (r *v2Replica) due() (due []expiry) {
 	return due
 }
 
+// refreshRound refreshes all that is due, and notes when the round has ended.
+func (r *v2Replica) refreshRound(ctx context.Context, due []expiry) error {
+	err := r.refreshAll(ctx, due)
+	r.refreshed = time.Now()
+	return err
+}
+
 func (r *v2Replica) refreshAll(ctx context.Context, due []expiry) error {
-	err := renewAll(ctx, r.renewals, due, func(e expiry) time.Time { return e.end }, func(e expiry) error {
+	return renewAll(ctx, r.renewals, due, func(e expiry) time.Time { return e.end }, func(e expiry) error {
 		if err := r.refresh(ctx, e); !IsWrongKind(err) {
 			return err
 		}
 		return nil // the source is ahead of the events, which will resolve the conflict of kinds
 	})
-	r.refreshed = time.Now()
-	return err
 }
 
 func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
@@ -209,10 +217,8 @@ func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 	source, err := r.Source.Get(ctx, Move(key, r.To, r.From), client.GetOptions{Quorum: true, NamesOnly: e.dir})
 	gone := IsMissing(err) || (err == nil && source.Node.Dir != e.dir)
 	switch {
-	case gone && e.dir && time.Now().Before(e.end):
-		e.leftover, e.notice = true, time.Until(e.end)/2
-		r.track(e)
-		return nil
+	case gone && e.dir:
+		return r.trackAsLeftover(ctx, key)
 	case gone:
 		r.untrack(key)
 		return nil
@@ -236,6 +242,8 @@ func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 		err = r.prolong(ctx, n)
 	}
 	switch {
+	case n.Dir && client.IsCode(err, client.CodeKeyNotFound):
+		return errLostContents
 	case err != nil:
 	case n.TTL == 0:
 		r.untrack(key)
@@ -243,6 +251,20 @@ func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 		r.track(next)
 	}
 	return err
+}
+
+// trackAsLeftover tracks a directory for as long as the destination has it with a TTL. The mirror's
+// clock cannot tell that, because a destination may remove an expired directory late.
+func (r *v2Replica) trackAsLeftover(ctx context.Context, dir string) error {
+	there, err := r.Get(ctx, dir, client.GetOptions{Quorum: true, NamesOnly: true})
+	if err != nil && !IsMissing(err) {
+		return err
+	}
+	r.untrack(dir)
+	if err == nil {
+		r.Found(there.Node)
+	}
+	return nil
 }
 
 // prolong gives what is at the destination the TTL of the source. A key that is gone is written again.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -225,6 +226,52 @@ func TestMirrorDropsTheTTLOfARecreatedDirectory(t *testing.T) {
 			clitest.Run(t, m.server, "rm -r "+removed, "set /top/from/d/deep/k 1")
 			m.converges()
 		})
+	}
+}
+
+// The leftover directory could expire at any moment, so it has to lose its TTL before the key is
+// written. A destination may remove it later than its TTL has promised.
+func TestReplicaWritesNoKeyIntoALeftoverDirectory(t *testing.T) {
+	for name, ttl := range map[string]int64{"in time": 3600, "overdue": 0} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := server.Start(t, server.Options{})
+			clitest.Run(t, s, "mkdir --ttl 1h /to/d")
+			space := clitest.SpaceOf(t, s, false, "")
+			replica := space.Replica(keyspace.Mirror{Source: space, From: "/from", To: "/to"})
+			end := time.Now().Add(time.Duration(ttl) * time.Second)
+			replica.Found(&client.Node{Key: "/to/d", Dir: true, TTL: ttl, Expiration: &end})
+			must.Succeed(t, replica.Refresh(t.Context()))
+
+			clitest.Run(t, s, "set /from/d/k 1")
+			_, err := replica.Repeat(t.Context(), []keyspace.Write{{Node: &client.Node{Key: "/to/d/k", Value: "1"}}})
+			must.Succeed(t, err)
+			dir, err := space.Get(t.Context(), "/to/d", client.GetOptions{})
+			must.Succeed(t, err)
+			if keyspace.Expires(dir.Node) {
+				t.Errorf("the key expires with its directory in %d s", dir.Node.TTL)
+			}
+		})
+	}
+}
+
+// The directory expires between two of the requests that take its TTL away.
+func TestReplicaComparesAgainIfALeftoverDirectoryVanishes(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "set /from/d/k 1", "mkdir --ttl 1h /to/d")
+	source := clitest.SpaceOf(t, s, false, "")
+	expiring := &server.Server{Endpoint: clitest.Intercepting(t, s, func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodGet && r.URL.Path == "/v2/keys/to/d" {
+			_, _ = source.Delete(r.Context(), "/to/d", client.DeleteOptions{Recursive: true})
+		}
+		return false
+	})}
+	replica := clitest.SpaceOf(t, expiring, false, "").Replica(keyspace.Mirror{Source: source, From: "/from", To: "/to"})
+	replica.Found(&client.Node{Key: "/to/d", Dir: true, TTL: 3600})
+	_, err := replica.Repeat(t.Context(), []keyspace.Write{{Node: &client.Node{Key: "/to/d/k", Value: "1"}}})
+	if !errors.Is(err, keyspace.ErrGap) {
+		t.Errorf("got %v, want a gap", err)
 	}
 }
 
