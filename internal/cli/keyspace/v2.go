@@ -175,7 +175,8 @@ func (v *V2) followUntilGap(ctx context.Context, key string, o client.FollowOpti
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	o.Skipped = func(why string) { stop(fmt.Errorf("%w: %s", ErrGap, why)) }
-	return v.Client.Follow(ctx, key, o, func(event *client.Response) error {
+	// The pattern /app/* covers a watch of /app/, but not of /app.
+	return v.Client.Follow(ctx, withSlash(key), o, func(event *client.Response) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
