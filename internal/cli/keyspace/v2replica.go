@@ -213,8 +213,12 @@ func (r *v2Replica) refreshAll(ctx context.Context, due []expiry) error {
 
 func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 	key := e.key
+	original := Move(key, r.To, r.From)
+	if original == r.From {
+		original = withSlash(original) // as in ReadPermitted
+	}
 	// A member that lags behind would take a new key for gone.
-	source, err := r.Source.Get(ctx, Move(key, r.To, r.From), client.GetOptions{Quorum: true, NamesOnly: e.dir})
+	source, err := r.Source.Get(ctx, original, client.GetOptions{Quorum: true, NamesOnly: e.dir})
 	gone := IsMissing(err) || (err == nil && source.Node.Dir != e.dir)
 	switch {
 	case gone && e.dir:

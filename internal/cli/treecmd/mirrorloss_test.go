@@ -102,12 +102,14 @@ func TestMirrorKeepsWhatItMayNotRead(t *testing.T) {
 	clitest.Says(t, 0, clitest.At(s.Endpoint, "--v3 -u dev:pw mirror --once --prune "+s.Endpoint+"/a "+s.Endpoint+"/b"), "0 removed")
 }
 
+// The first change makes the mirror look at the source's directory itself, because its copy has a TTL.
 func TestMirrorFollowsWithARightBelowTheSource(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	from, to := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}}), server.Start(t, server.Options{})
 	clitest.Run(t, from, "set /a/first 1", "user add root:pw", "user add dev:pw", "role add dev",
 		"role grant dev --path /a/* --read", "user grant dev --roles dev", "auth enable")
+	clitest.Run(t, to, "mkdir --ttl 1h /b")
 	mirror := clitest.Launch(t, "mirror", strings.Replace(from.Endpoint, "//", "//dev:pw@", 1)+"/a", to.Endpoint+"/b")
 	mirror.AwaitLog(t, "1 created")
 	clitest.Run(t, from, "-u root:pw set /a/second 2")
