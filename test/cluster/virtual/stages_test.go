@@ -74,7 +74,7 @@ var stages = []stage{
 		exception: "The image records a forced start",
 	}, {
 		name: "before-removal", members: 1, before: steps{foundAlone}, after: steps{fillUp, addOne, removeFirst},
-		exception: "No member calls within that minute",
+		exception: "No member calls in its first minute",
 	},
 }
 
