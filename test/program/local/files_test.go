@@ -172,8 +172,11 @@ func compose(t *testing.T, dir string, profiles ...string) (all []process, addre
 		if _, declared := file.Volumes[volume]; !declared || at != image.env["PANDO_DEFAULT_DATA_DIR"] {
 			t.Errorf("%s: volume %q at %q", name, volume, at)
 		}
-		if !strings.HasPrefix(s.Ports[0], "127.0.0.1:") || !strings.HasSuffix(s.Ports[0], ":2379") {
+		if !strings.HasSuffix(s.Ports[0], ":2379") {
 			t.Errorf("%s publishes %q", name, s.Ports)
+		}
+		if secure := slices.Contains(s.Profiles, "secure"); strings.HasPrefix(s.Ports[0], "127.0.0.1:") == secure {
+			t.Errorf("%s publishes %q, but exactly the secure cluster is for other machines", name, s.Ports)
 		}
 		own := fmt.Sprintf("//127.0.0.%d:", 11+i)
 		here := strings.NewReplacer(append(hosts, "//0.0.0.0:", own, image.env["PANDO_DEFAULT_DATA_DIR"], filepath.Join(dir, volume))...)
