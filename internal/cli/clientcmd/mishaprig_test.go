@@ -215,7 +215,7 @@ func (tr *trial) serving() *server.Server {
 	return tr.server
 }
 
-const anyWrite = `^(PUT|POST|DELETE) /v2/|/(txn|Txn|\w+(Add|Delete|Role|Permission|Password|able))$`
+const anyWrite = `^(PUT|POST|DELETE) /v2/|^POST .*/(txn|Txn|\w+(Add|Delete|Role|Permission|Password|able))$`
 
 func (tr *trial) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	hit := tr.strike != nil && regexp.MustCompile(cmp.Or(tr.at, anyWrite)).MatchString(r.Method+" "+r.RequestURI)
