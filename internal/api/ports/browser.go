@@ -108,7 +108,7 @@ func (p *Ports) servesOnlyLoopback() bool {
 	return true
 }
 
-// isProbe reports whether a path only tells the server's health. Some monitors call themselves Mozilla.
+// isProbe reports whether a path only tells the server's health. Some monitors imitate a browser.
 func isProbe(path string) bool { return path == "/health" || path == "/livez" || path == "/readyz" }
 
 // directlyFromBrowser goes by what a page cannot hide. It may change User-Agent, but it can neither
@@ -122,7 +122,7 @@ func directlyFromBrowser(h http.Header) bool {
 		return h["X-Forwarded-For"] == nil && h["X-Forwarded-Proto"] == nil && h["Forwarded"] == nil
 	case strings.HasPrefix(agent, "Deno/") && strings.ReplaceAll(h.Get("Accept-Encoding"), " ", "") == "gzip,br":
 		return false // no browser offers just those, and no page can change that header
-	case strings.HasPrefix(agent, "Mozilla/") && !strings.Contains(agent, "PowerShell/"):
+	case strings.Contains(agent, "Gecko"): // every browser says so, but many libraries say Mozilla
 		return true
 	}
 	return h["Origin"] != nil || h["Accept-Language"] != nil && h["Sec-Fetch-Mode"] == nil

@@ -11,7 +11,7 @@ import (
 
 // TestRebinding: on its default addresses a server refuses foreign names to browsers, and only to them.
 func TestRebinding(t *testing.T) {
-	const firefox = "User-Agent: Mozilla/5.0 Firefox/140.0\nAccept-Language: en"
+	const firefox = "User-Agent: Mozilla/5.0 Gecko/20100101 Firefox/140.0\nAccept-Language: en"
 	for _, c := range []struct {
 		flags, host, headers string
 		want                 int
@@ -22,6 +22,9 @@ func TestRebinding(t *testing.T) {
 		{"", "other.example", "User-Agent: curl/8", 200},
 		{"", "other.example", "User-Agent: node\nAccept-Language: *\nSec-Fetch-Mode: cors", 200},
 		{"", "other.example", "User-Agent: Mozilla/5.0 (Windows NT) WindowsPowerShell/5.1", 200},
+		{"", "other.example", "User-Agent: Mozilla/5.0 (Unix; U; Linux 6.1.0) http/2.9.8 Tcl/8.6.13", 200},
+		{"", "other.example", "User-Agent: Mozilla/5.0 (compatible; U; AnyEvent-HTTP/2.25)", 200},
+		{"", "other.example", "User-Agent: Mozilla/5.0 AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0", 421},
 		{"", "proxy.example", firefox + "\nSec-Fetch-Site: none\nX-Forwarded-Proto: https", 200},
 		{"", "LocalHost.:9999", firefox, 200},
 		{"", "[::1]:2379", firefox, 200},

@@ -11,7 +11,7 @@ import (
 
 func TestLoopbackServerRefusesABrowserWithAForeignName(t *testing.T) {
 	t.Parallel()
-	const browser, foreign = "Mozilla/5.0", "rebound.example"
+	const browser, foreign = "Mozilla/5.0 Gecko/20100101 Firefox/140.0", "rebound.example"
 	at := func(o server.Options, args ...string) *server.Server {
 		o.Client = server.FreeAddr(t)
 		_, port, _ := strings.Cut(o.Client, ":")

@@ -126,7 +126,7 @@ func TestPagesOfOtherSites(t *testing.T) {
 		header http.Header
 		want   int
 	}{
-		{http.Header{"User-Agent": {"Mozilla/5.0"}}, 421},
+		{http.Header{"User-Agent": {"Mozilla/5.0 Gecko/20100101 Firefox/140.0"}}, 421},
 		{http.Header{"User-Agent": {"Go-http-client/1.1"}}, 200},
 		{http.Header{"User-Agent": {"Deno/2.5"}, "Accept-Language": {"*"}, "Accept-Encoding": {"gzip,br"}}, 200},
 		{http.Header{"User-Agent": {"Deno/2.5"}, "Accept-Language": {"*"}, "Accept-Encoding": {"gzip, deflate"}}, 421},

@@ -78,8 +78,8 @@ func (d *deployment) admitsEverybody() {
 		g.want(200, stranger, "GET /v2/keys/public?recursive=true")
 		g.want(401, stranger, "GET /v2/keys/k")
 		g.want(200, root2, "GET /v2/auth/users")
-		g.want(200, stranger, "GET /health", "User-Agent", "Mozilla/5.0")
-		g.want(200, stranger, "GET /ui/", "User-Agent", "Mozilla/5.0")
+		g.want(200, stranger, "GET /health", "User-Agent", "Mozilla/5.0 Gecko/20100101")
+		g.want(200, stranger, "GET /ui/", "User-Agent", "Mozilla/5.0 Gecko/20100101")
 		if own := g.want(200, stranger, "GET /v2/self/own/a"); !strings.Contains(own, `"value":"1"`) {
 			d.t.Errorf("/v2/self at %s: %s, want this machine's key", s.Endpoint, own)
 		}
