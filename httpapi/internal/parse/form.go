@@ -138,9 +138,22 @@ func (f *Form) givesNothing() bool {
 	if f.notAForm || f.pairs == "" {
 		return f.notAForm
 	}
+	if hasQuotedName(f.pairs) {
+		return true
+	}
 	var given params
 	_ = given.addBody(f.pairs) // Command has reported the error
 	return given == (params{}) && !isEncoded(f.pairs)
+}
+
+// hasQuotedName reports whether a pair still has a shell's quotes. cmd.exe passes single quotes on.
+func hasQuotedName(pairs string) bool {
+	for pair := range strings.SplitSeq(pairs, "&") {
+		if strings.HasPrefix(pair, "'") || strings.HasPrefix(pair, `"`) {
+			return true
+		}
+	}
+	return false
 }
 
 // explain replaces a syntax error in a form if the text was not meant to be one: the client has to

@@ -174,6 +174,9 @@ func TestBodiesThatAreNoFormAreRefused(t *testing.T) {
 		cause string
 	}{
 		{sent{"", "", contentType(parse.FormType), "new"}, parse.CauseNoForm},
+		{sent{"", "", contentType(parse.FormType), "'value=new'"}, parse.CauseNoForm},
+		{sent{"", "", contentType(parse.FormType), "ttl=5&'value=new'"}, parse.CauseNoForm},
+		{sent{"", "", contentType(parse.FormType), `"value=new"&ttl=5`}, parse.CauseNoForm},
 		{sent{"", "", contentType(parse.FormType), `{"value":"x=y"}`}, parse.CauseNoForm},
 		{sent{"", "", contentType(parse.FormType), "http://h/?a=b&c=d"}, parse.CauseNoForm},
 		{sent{"", "", contentType(parse.FormType), "bmV3Cg=="}, parse.CauseNoForm},
