@@ -1,11 +1,10 @@
 package wire
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"strconv"
-
-	jsoniter "github.com/json-iterator/go"
 
 	"pando/store/jsonstring"
 )
@@ -29,7 +28,7 @@ func WriteJSON(w http.ResponseWriter, status int, document any) {
 	w.Header()["Content-Type"] = TypeJSON
 	w.WriteHeader(status)
 	// Nothing here can fail to be encoded; a client that has gone needs nothing.
-	_ = jsoniter.ConfigCompatibleWithStandardLibrary.NewEncoder(w).Encode(document)
+	_ = json.NewEncoder(w).Encode(document)
 }
 
 // Decimal formats an index.
