@@ -81,6 +81,10 @@ func TestRead(t *testing.T) {
 }
 
 var refused = map[string]string{
+	"DB_HOST=db.example.com\n":         "read as TOML, and has to be JSON, YAML or TOML",
+	"db.host=db.example.com\n":         "read as TOML",
+	"\"key\",\"value\"\n\"a\",\"1\"\n": "read as YAML",
+	"{key,value}":                      "read as JSON",
 	"\n# nothing\n":                    "nothing in it",
 	"just words":                       "line 1: there should be names with values",
 	"{\n\"a\":\"\xe9\"}":               "line 2: this is not UTF-8",

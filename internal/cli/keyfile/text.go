@@ -62,8 +62,9 @@ var causes = []cause{
 	{`[\x01-\x08\x0b\x0c\x0e-\x1f\x7f-\x{84}\x{86}-\x{9f}\x{fffe}\x{ffff}\x{200b}-\x{200f}\x{2060}\x{feff}]`, "an invisible character; remove it"},
 }
 
-// explain adds the likely cause to a library's error, which often names an earlier line.
-func explain(err error, text []byte, more ...cause) error {
+// explain adds the likely cause to a library's error, which often names an earlier line. Without
+// a cause it names the format, which was only guessed.
+func explain(err error, format string, text []byte, more ...cause) error {
 	if WithDepthLimit(err) == errTooDeep {
 		return errTooDeep
 	}
@@ -80,10 +81,11 @@ func explain(err error, text []byte, more ...cause) error {
 			}
 		}
 	}
-	switch {
-	case found != "":
+	if found != "" {
 		return at(first+1, "there is %s (%s)", found, message)
-	case named == 0: // the YAML library does not name the first line
+	}
+	message += "; the file was read as " + format + ", and has to be JSON, YAML or TOML"
+	if named == 0 { // the YAML library does not name the first line
 		return at(1, "%s", message)
 	}
 	return errors.New(message)
