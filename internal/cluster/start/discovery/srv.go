@@ -33,7 +33,7 @@ type DNS struct {
 // Members asks for both kinds of records, https and http, and returns what either has, sorted by name
 // (docs/dev/spec/server.md, section 4). The entry that resolves to one of the peer URLs gets the name; the others
 // are numbered. A proxy has neither. It is an error if neither kind of record is there, or if a peer URL cannot
-// be resolved. A founding member also needs an answer to each look-up, and most of the hosts.
+// be resolved. A founding member also needs an answer to the look-up of each host, and most of the hosts.
 func (d DNS) Members(ctx context.Context, name string, peerURLs []string) ([]config.Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -66,7 +66,7 @@ type srv struct {
 	number int      // of the next that is not this member
 
 	missing []string // the hosts that DNS does not know
-	failed  error    // of the look-ups that DNS has not answered
+	failed  error    // of the hosts' look-ups that DNS has not answered
 }
 
 // checkComplete fails unless the pairs are the whole cluster, apart from a few stale records.
@@ -86,10 +86,6 @@ func (s *srv) ask(ctx context.Context, service, scheme string) error {
 		service += "-" + s.Suffix
 	}
 	_, records, err := net.DefaultResolver.LookupSRV(ctx, service, "tcp", s.Domain)
-	// A name server without an upstream refuses the unused kind of record for good, which is no failure.
-	if lookup, ok := errors.AsType[*net.DNSError](err); ok && lookup.Temporary() {
-		s.failed = errors.Join(s.failed, err)
-	}
 	if err != nil {
 		return fmt.Errorf("error querying DNS SRV records for _%s: %w", service, err)
 	}

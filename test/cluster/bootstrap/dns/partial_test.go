@@ -11,7 +11,10 @@ import (
 	"pando/test/harness/server"
 )
 
-const secureRecords = "_etcd-server-ssl._tcp.example.test."
+const (
+	plainRecords  = "_etcd-server._tcp.example.test."
+	secureRecords = "_etcd-server-ssl._tcp.example.test."
+)
 
 func hostName(i int) string { return fmt.Sprintf("node%d.pando.test", i) }
 
@@ -20,7 +23,7 @@ func serveHosts(t *testing.T, size int) (z *zone, peers []string) {
 	z = serve(t, map[string][]string{})
 	for i := range size {
 		peers = append(peers, server.FreeAddr(t))
-		z.add("SRV _etcd-server._tcp.example.test.", srv(hostName(i)+".", peers[i]))
+		z.add("SRV "+plainRecords, srv(hostName(i)+".", peers[i]))
 		z.add("A "+hostName(i)+".", "127.0.0.1")
 	}
 	return z, peers
@@ -38,9 +41,9 @@ func TestPartOfTheRecordsFoundsNoCluster(t *testing.T) {
 		codes map[string]int
 		says  string
 	}{
-		"two hosts are unknown":        {map[string]int{one: dns.RcodeNameError, two: dns.RcodeNameError}, "2 of the 3 hosts"},
-		"the server fails for a host":  {map[string]int{two: dns.RcodeServerFailure}, "SRV discovery failed"},
-		"the server fails for records": {map[string]int{secureRecords: dns.RcodeServerFailure}, "SRV discovery failed"},
+		"two hosts are unknown":            {map[string]int{one: dns.RcodeNameError, two: dns.RcodeNameError}, "2 of the 3 hosts"},
+		"the server fails for a host":      {map[string]int{two: dns.RcodeServerFailure}, "SRV discovery failed"},
+		"the server fails for the records": {map[string]int{plainRecords: dns.RcodeServerFailure}, "SRV discovery failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			z, peers := serveHosts(t, 3)
@@ -53,6 +56,15 @@ func TestPartOfTheRecordsFoundsNoCluster(t *testing.T) {
 			server.Put(t, again.Endpoint, "/k", "v")
 		})
 	}
+}
+
+// A resolver reports this failure if it tries the missing name under a search domain that fails.
+func TestFailureForTheUnusedKindOfRecordStopsNobody(t *testing.T) {
+	z, peers := serveHosts(t, 2)
+	z.fail(map[string]int{secureRecords: dns.RcodeServerFailure})
+	a, b := member(t, "a", hostName(0), peers[0]), member(t, "b", hostName(1), peers[1])
+	server.AwaitReady(t, a, b)
+	server.Put(t, a.Endpoint, "/k", "v")
 }
 
 // The name server also refuses the kind of record that it lacks, as dnsmasq does without an upstream.
