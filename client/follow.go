@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -117,7 +118,7 @@ func (f *follower) begin(ctx context.Context) error {
 		f.o.Known = nil // it may be large
 		return nil
 	}
-	now, err := f.read(ctx, f.o.Recursive)
+	now, err := f.read(ctx, f.key, f.o.Recursive)
 	if err != nil {
 		return err
 	}
@@ -189,7 +190,7 @@ func (f *follower) isOtherCluster(id string) bool {
 // checkCluster catches up if the cluster has a new ID or an older state, as after a restore. A watch
 // would not report the lost changes there. A member that only lags behind passes this check.
 func (f *follower) checkCluster(ctx context.Context) error {
-	now, err := f.read(ctx, false)
+	now, err := f.readIndex(ctx)
 	if err != nil {
 		return err
 	}
@@ -215,11 +216,22 @@ func knownOf(nodes []*Node) *known {
 	return root
 }
 
-// read returns everything that is followed. A key that does not exist is a listing without nodes. A
-// caller that needs no nodes leaves recursive off.
-func (f *follower) read(ctx context.Context, recursive bool) (listing, error) {
+// readIndex is read for a caller that needs no nodes. Behind a balancer, that happens whenever a poll
+// reaches a member that lags. So it asks for a name that does not exist, and not for a listing.
+func (f *follower) readIndex(ctx context.Context) (listing, error) {
+	if f.o.Recursive {
+		now, err := f.read(ctx, path.Join(f.key, "_pando-follow"), false)
+		if !IsRefusal(err) { // etcd lets a guest watch below a name that is all the guest may read
+			return now, err
+		}
+	}
+	return f.read(ctx, f.key, false)
+}
+
+// read returns the followed nodes at and below key. A key that does not exist is a listing without nodes.
+func (f *follower) read(ctx context.Context, key string, recursive bool) (listing, error) {
 	query := GetOptions{Recursive: recursive, Quorum: true}.query()
-	resp, err := f.client.do(ctx, request{method: http.MethodGet, path: keyPath(f.key), query: query})
+	resp, err := f.client.do(ctx, request{method: http.MethodGet, path: keyPath(key), query: query})
 	if err != nil {
 		return listing{}, err
 	}
@@ -246,7 +258,7 @@ func (f *follower) listed(root *Node) (found []*Node) {
 
 // catchUp tells the difference between what is remembered and what is there, and goes on from there.
 func (f *follower) catchUp(ctx context.Context, why string) error {
-	now, err := f.read(ctx, f.o.Recursive)
+	now, err := f.read(ctx, f.key, f.o.Recursive)
 	if err != nil {
 		return err
 	}
