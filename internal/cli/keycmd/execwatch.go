@@ -24,12 +24,17 @@ import (
 const (
 	// maxCommands is how many commands of exec-watch run at the same time; further changes wait.
 	maxCommands = 64
-	// shortRun is how long a command is waited for: by the next command for its key, and by an
+	// maxAccepted is how many changes have a run that waits or has begun. Runs that wait for their
+	// key take no command's place, so a busy key does not hold up the others.
+	maxAccepted = 8 * maxCommands
+	// shortRun is how long commands are waited for: by a later change of their key, and by an
 	// exec-watch that ends.
 	shortRun = 5 * time.Second
 	// After a failure, --sync pauses for firstRetry, and then for twice as long each time.
 	firstRetry, lastRetry = time.Second, 30 * time.Second
 )
+
+const droppedChanges = "exec-watch ends before it has run the command for the latest changes"
 
 // ExecWatch runs a program for each change of a key.
 func ExecWatch(f *flags.Set) session.Action {
@@ -48,10 +53,7 @@ func ExecWatch(f *flags.Set) session.Action {
 			return exit.Usage("Error:  " + err.Error())
 		}
 		return session.OnKey(&w.recursive, func(ctx context.Context, s *session.Session, space keyspace.Space, key string) error {
-			r := &runner{con: s.Console, words: words[1:], slots: make(chan struct{}, maxCommands)}
-			if *serial {
-				r.slots = make(chan struct{}, 1)
-			}
+			r := newRunner(s.Console, words[1:], *serial)
 			defer r.awaitShortRuns()
 			ctx, stop := context.WithCancel(ctx)
 			defer stop()
@@ -68,11 +70,20 @@ func ExecWatch(f *flags.Set) session.Action {
 
 // runner runs the commands of exec-watch. The goroutine that watches owns it.
 type runner struct {
-	con     *console.Console
-	words   []string
-	slots   chan struct{} // has an element for each run that has not ended
-	recent  []run         // includes all runs that have not settled
-	running sync.WaitGroup
+	con      *console.Console
+	words    []string
+	accepted chan struct{} // has an element for each run that has not ended
+	slots    chan struct{} // has an element for each of those runs that has begun
+	recent   []run         // includes all runs that have not settled
+	running  sync.WaitGroup
+}
+
+func newRunner(con *console.Console, words []string, serial bool) *runner {
+	accepted, slots := maxAccepted, maxCommands
+	if serial {
+		accepted, slots = 1, 1
+	}
+	return &runner{con: con, words: words, accepted: make(chan struct{}, accepted), slots: make(chan struct{}, slots)}
 }
 
 // run is the command for one change.
@@ -83,8 +94,12 @@ type run struct {
 
 // awaitShortRuns leaves longer commands running, so that exec-watch can exit and say why.
 func (r *runner) awaitShortRuns() {
-	if !wait.AtMost(shortRun, r.running.Wait) {
-		r.con.Warn("exec-watch ends, and leaves its commands running")
+	if wait.AtMost(shortRun, r.running.Wait) {
+		return
+	}
+	r.con.Warn("exec-watch ends, and leaves its commands running")
+	if len(r.accepted) > len(r.slots) {
+		r.con.Warn(droppedChanges)
 	}
 }
 
@@ -111,26 +126,25 @@ func (r *runner) keepInSync(ctx context.Context, due <-chan struct{}) {
 	}
 }
 
-// start begins the run for an event, as soon as a slot is free.
+// start accepts an event. Its run begins even if ctx ends meanwhile, so that no newer value is lost.
 func (r *runner) start(ctx context.Context, event *client.Response) error {
 	change := changeOfKeys(r.con, event)
 	if change == nil {
 		fmt.Fprintf(r.con.Err, "Ignored dir %s change\n", r.con.OneLine(event.Node.Key))
 		return nil
 	}
-	if !r.takeSlot(ctx) {
+	if !r.take(ctx, r.accepted) {
+		r.con.Warn(droppedChanges)
 		return context.Cause(ctx)
 	}
 	earlier := r.runsBefore(change.Node.Key)
 	this := run{change.Node.Key, make(chan struct{})}
 	r.recent = append(r.recent, this)
 	r.running.Go(func() {
+		defer func() { <-r.accepted }()
+		awaitRuns(ctx, earlier)
+		r.take(context.WithoutCancel(ctx), r.slots)
 		defer func() { <-r.slots }()
-		for _, other := range earlier {
-			if !wait.For(ctx, other.settled) {
-				return
-			}
-		}
 		settle := sync.OnceFunc(func() { close(this.settled) })
 		defer settle()
 		defer time.AfterFunc(shortRun, settle).Stop()
@@ -139,17 +153,21 @@ func (r *runner) start(ctx context.Context, event *client.Response) error {
 	return nil
 }
 
-// takeSlot returns false if ctx ends first.
-func (r *runner) takeSlot(ctx context.Context) bool {
-	select {
-	case r.slots <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	case <-time.After(shortRun):
+// awaitRuns waits until the runs have settled or ctx ends, but for shortRun at most. Otherwise the
+// waits would add up for a key that changes faster than its command runs.
+func awaitRuns(ctx context.Context, runs []run) {
+	ctx, cancel := context.WithTimeout(ctx, shortRun)
+	defer cancel()
+	for _, other := range runs {
+		wait.For(ctx, other.settled)
 	}
-	r.con.Warn(fmt.Sprintf("changes are held back until a command ends, because at most %d can run at a time", cap(r.slots)))
-	return wait.Send(ctx, r.slots, struct{}{})
+}
+
+// take adds an element to places, and warns if that takes long. It returns false if ctx ends first.
+func (r *runner) take(ctx context.Context, places chan<- struct{}) bool {
+	warning := fmt.Sprintf("changes are held back until a command ends, because at most %d can run at a time", cap(r.slots))
+	defer time.AfterFunc(shortRun, func() { r.con.Warn(warning) }).Stop()
+	return wait.Send(ctx, places, struct{}{})
 }
 
 // runsBefore returns the runs that a run for a key waits for, so that the newest value wins. They are

@@ -75,6 +75,33 @@ func TestExecWatchKeepsTheOrderOfOneKey(t *testing.T) {
 	}
 }
 
+func TestABusyKeyHoldsUpNoOtherKey(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	w := startExecWatch(t, s, "", `if [ $ETCD_WATCH_VALUE = other ]; then touch go; else hold; fi; echo`)
+	server.AwaitWatchers(t, s.Endpoint, 1)
+	clitest.Miss(w.Server, func() {
+		for range 70 {
+			server.Put(t, s.Endpoint, "/w/busy", "1")
+		}
+		server.Put(t, s.Endpoint, "/w/quiet", "other")
+	})
+	w.awaitOutput(strings.Repeat("\n", 71))
+}
+
+func TestInterruptedExecWatchBeginsTheWaitingRuns(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	w := startExecWatch(t, s, "", `case $ETCD_WATCH_VALUE in 0) hold;; 9) touch go;; other) kill -INT $PPID;; esac; echo`)
+	server.AwaitWatchers(t, s.Endpoint, 1)
+	for i := range 10 {
+		server.Put(t, s.Endpoint, "/w/busy", fmt.Sprint(i))
+	}
+	server.Put(t, s.Endpoint, "/w/quiet", "other")
+	w.Exits(t, 0)
+	w.awaitOutput(strings.Repeat("\n", 11))
+}
+
 func TestExecWatchBesideCommandsThatHang(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
@@ -87,6 +114,16 @@ func TestExecWatchBesideCommandsThatHang(t *testing.T) {
 		w.awaitOutput("1\n2\n")
 		w.Signal(syscall.SIGTERM)
 		w.Exits(t, bySignal, "leaves its commands running")
+	})
+	t.Run("the waits for one key do not add up", func(t *testing.T) {
+		t.Parallel()
+		s := server.Start(t, server.Options{})
+		w := startExecWatch(t, s, "", `echo; hold`)
+		server.AwaitWatchers(t, s.Endpoint, 1)
+		for range 60 { // five seconds for each would exceed the test's patience
+			server.Put(t, s.Endpoint, "/w/k", "1")
+		}
+		w.awaitOutput(strings.Repeat("\n", 60))
 	})
 	t.Run("a refusal ends it", func(t *testing.T) {
 		t.Parallel()
@@ -109,6 +146,16 @@ func TestExecWatchBesideCommandsThatHang(t *testing.T) {
 		w.AwaitLog(t, "held back", "at most 64")
 		w.release()
 		w.awaitOutput(strings.Repeat("\n", 65))
+	})
+	t.Run("it says that a change got no run", func(t *testing.T) {
+		t.Parallel()
+		s := server.Start(t, server.Options{})
+		w := startExecWatch(t, s, "--serial", `hold`)
+		server.AwaitWatchers(t, s.Endpoint, 1)
+		clitest.Run(t, s, "set /w/k 1", "set /w/k 2")
+		w.AwaitLog(t, "held back")
+		w.Signal(os.Interrupt)
+		w.Exits(t, 0, "before it has run the command for the latest changes")
 	})
 }
 
