@@ -26,33 +26,35 @@ const (
 	RefuseSharedExpiry              // the read fails
 )
 
+// errSharingUnknown is part of the error of shareState if a gateway may pass on only etcd's routes.
+// A command then warns, and treats the keys as not shared.
+var errSharingUnknown = errors.New("cannot ask whether these keys are shared, and so may expire through the other API")
+
 // shareState asks whether a directory lies in a share or has one below it. etcd has no shares.
-func shareState(ctx context.Context, c *client.Client, dir string) (client.Moment, error) {
-	now, err := c.Moment(ctx, client.At{}, dir)
-	if errors.Is(err, client.ErrNoPast) {
+func (v *V2) shareState(ctx context.Context, dir string) (client.Moment, error) {
+	now, err := v.Moment(ctx, client.At{}, dir)
+	switch {
+	case err == nil:
+		v.toldOfShares.Store(true)
+		return now, nil
+	case errors.Is(err, client.ErrNoPast):
 		return client.Moment{}, nil
+	case ctx.Err() != nil:
+		return now, err
+	case v.toldOfShares.Load() && !client.IsRefusal(err): // an outage, which must not make a copy permanent
+		return now, err
 	}
-	return now, err
-}
-
-func unknownSharing(err error) string {
-	return "cannot ask whether these keys are shared, and so may expire through the other API: " + err.Error()
-}
-
-// isShared is shareState for v2, which a gateway may refuse if it passes only the routes of etcd.
-func (v *V2) isShared(ctx context.Context, dir string) (bool, error) {
-	now, err := shareState(ctx, v.Client, dir)
-	if client.IsRefusal(err) {
-		v.Warn(unknownSharing(err))
-		return false, nil
-	}
-	return now.Shared, err
+	return client.Moment{}, fmt.Errorf("%w: %v", errSharingUnknown, err)
 }
 
 // AskOtherAPI implements Space.
 func (v *V2) AskOtherAPI(ctx context.Context, n *client.Node, choice SharedExpiry) error {
-	shared, err := v.isShared(ctx, n.Key)
-	if err != nil || !shared {
+	now, err := v.shareState(ctx, n.Key)
+	if errors.Is(err, errSharingUnknown) {
+		v.Warn(err.Error())
+		return nil
+	}
+	if err != nil || !now.Shared {
 		return err
 	}
 	// A 1.12 server tells of a lease only in a recursive read, which the right to one key does not cover.
@@ -155,14 +157,15 @@ func (v *V3) readV2TTLs(ctx context.Context, dir string) (*v2TTLs, error) {
 		return nil, nil
 	}
 	dir = endpoint.CleanKey(dir)
-	now, err := shareState(ctx, v.v2, dir)
-	if err != nil && ctx.Err() == nil { // the port may speak gRPC alone
-		v.warn(unknownSharing(err))
+	now, err := v.v2.shareState(ctx, dir)
+	if errors.Is(err, errSharingUnknown) { // the port may speak gRPC alone
+		v.warn(err.Error())
+		return nil, nil
 	}
-	if !now.Shared {
-		return nil, context.Cause(ctx)
+	if err != nil || !now.Shared {
+		return nil, err
 	}
-	t := &v2TTLs{v2: &V2{Client: v.v2, Warn: func(string) {}}, revision: now.Revision, ttls: map[string]int64{}}
+	t := &v2TTLs{v2: &V2{Client: v.v2.Client, Warn: func(string) {}}, revision: now.Revision, ttls: map[string]int64{}}
 	if v.at != 0 {
 		t.revision, t.v2.At = uint64(v.at), client.AtRevision(uint64(v.at))
 	}

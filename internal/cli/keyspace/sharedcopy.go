@@ -21,19 +21,19 @@ const (
 
 // IsShared reports whether keys of a directory may expire through the other API.
 func IsShared(ctx context.Context, space Space, dir string) (bool, error) {
-	var c *client.Client
+	var v2 *V2
 	switch space := space.(type) {
 	case *V2:
-		c = space.Client
+		v2 = space
 	case *V3:
-		c = space.v2
+		v2 = space.v2
 	}
 	if !strings.HasPrefix(dir, "/") {
 		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, sharedPatience)
 	defer cancel()
-	now, err := shareState(ctx, c, endpoint.CleanKey(dir))
+	now, err := v2.shareState(ctx, endpoint.CleanKey(dir))
 	return now.Shared, err
 }
 

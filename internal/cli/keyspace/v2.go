@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path"
+	"sync/atomic"
 	"time"
 
 	"pando/client"
@@ -20,6 +21,8 @@ type V2 struct {
 	*client.Client
 	Warn func(text string) // is told what a read or a watch leaves out
 	At   client.At         // the moment that is read
+
+	toldOfShares atomic.Bool // the route that shareState asks has responded at least once
 }
 
 // Flat implements Space, as the other exported methods do.
@@ -40,16 +43,22 @@ func (v *V2) Get(ctx context.Context, key string, o client.GetOptions) (*client.
 // Read implements Space. Hidden names are for the role root alone: others get what they may read,
 // and a warning.
 func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error) {
+	var unknown error
 	if o.Shared != IgnoreSharedExpiry {
-		shared, err := v.isShared(ctx, dir)
-		if err != nil {
+		now, err := v.shareState(ctx, dir)
+		switch {
+		case errors.Is(err, errSharingUnknown):
+			unknown = err
+		case err != nil:
 			return nil, err
-		}
-		if shared {
+		case now.Shared:
 			return v.readShared(ctx, dir, o)
 		}
 	}
 	l, _, err := v.list(ctx, dir, o, false)
+	if err == nil && unknown != nil { // otherwise err names the real cause
+		v.Warn(unknown.Error())
+	}
 	return l, err
 }
 

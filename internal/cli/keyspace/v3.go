@@ -25,7 +25,7 @@ type V3 struct {
 	*v3conn.Conn
 	kv     pb.KVClient
 	leases pb.LeaseClient
-	v2     *client.Client // asks the same cluster about shares
+	v2     *V2 // asks the same cluster about shares
 	warn   func(text string)
 	at     int64 // the revision that is read; 0: the latest
 }
@@ -40,15 +40,16 @@ func NewV3(cfg client.Config, warn func(text string)) (*V3, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &V3{Conn: conn, kv: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn), v2: v2, warn: warn}, nil
+	return &V3{Conn: conn, kv: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn), v2: &V2{Client: v2}, warn: warn}, nil
 }
 
 // Flat implements Space.
 func (*V3) Flat() bool { return true }
 
-// ClusterID implements Space.
+// ClusterID implements Space. An empty transaction needs no rights, and reaches a member. etcd's gRPC
+// proxy would respond to MemberList itself, without an ID.
 func (v *V3) ClusterID(ctx context.Context) (string, error) {
-	r, err := pb.NewClusterClient(v).MemberList(ctx, &pb.MemberListRequest{})
+	r, err := v.kv.Txn(ctx, &pb.TxnRequest{})
 	return strconv.FormatUint(r.GetHeader().GetClusterId(), 16), err
 }
 

@@ -145,8 +145,7 @@ func (s *Session) Remote(text string) (c *client.Client, dir string, err error) 
 	if len(endpoints) == 0 {
 		return nil, "", errors.New("there is no URL in it")
 	}
-	if _, err := url.Parse(endpoints[len(endpoints)-1]); err != nil && strings.Contains(dir, "@") {
-		// The error would quote the beginning of a password that has a slash.
+	if cutsPassword(endpoints[len(endpoints)-1], dir) { // any other error would quote that part
 		return nil, "", errors.New("it is not a URL; percent-encode special characters in its password")
 	}
 	if dir != "" {
@@ -154,6 +153,15 @@ func (s *Session) Remote(text string) (c *client.Client, dir string, err error) 
 	}
 	c, err = s.clientOf(endpoints)
 	return c, cmp.Or(named, dir), err
+}
+
+// cutsPassword reports whether the slash before dir seems to lie in a URL's password.
+func cutsPassword(endpoint, dir string) bool {
+	if !strings.Contains(endpoint, "://") || !strings.Contains(dir, "@") {
+		return false
+	}
+	_, err := url.Parse(endpoint)
+	return err != nil
 }
 
 // cutPath splits a list of URLs at the slash that begins the path of the last one.
