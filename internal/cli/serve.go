@@ -15,6 +15,8 @@ import (
 
 	"pando/config"
 	"pando/internal/backup/offsite"
+	"pando/internal/cli/clientcmd"
+	"pando/internal/cli/exit"
 	"pando/internal/cli/process"
 	"pando/internal/cluster/etcd3"
 	"pando/internal/host"
@@ -25,10 +27,10 @@ import (
 )
 
 // serve runs a member or a proxy until a signal comes or it fails. It ends as etcd does: by the signal that stopped it.
-func serve(p *program, args []string) int {
+func serve(args []string, asEtcd bool) int {
 	process.IgnoreSignals()
 	parse := config.Parse
-	if p.calledEtcd() {
+	if asEtcd {
 		parse = config.ParseAsEtcd
 	}
 	cfg, err := parse(args)
@@ -39,7 +41,7 @@ func serve(p *program, args []string) int {
 		err = etcd3.CheckSettings(cfg)
 	}
 	if err != nil {
-		return p.refuse(err)
+		return refuse(args, err)
 	}
 	if join := &cfg.Enrollment.Join; !strings.HasPrefix(*join, "@") {
 		*join = process.HideArgument(*join)
@@ -67,7 +69,7 @@ func serve(p *program, args []string) int {
 	case err != nil:
 		log.Error("fatal", zap.Error(err))
 		if cfg.LogLevel > zap.ErrorLevel { // the reason for an exit is told at every level
-			errOut := logging.NewSpool(zapcore.AddSync(p.errOut), logging.SpoolOptions{})
+			errOut := logging.NewSpool(zapcore.AddSync(os.Stderr), logging.SpoolOptions{})
 			fmt.Fprintln(errOut, "fatal:", err)
 			_ = errOut.Sync()
 		}
@@ -75,6 +77,25 @@ func serve(p *program, args []string) int {
 	}
 	_ = log.Sync()
 	return process.EndBy(sig)
+}
+
+// refuse prints why the server does not start with its flags, or the help that they ask for. It
+// returns the exit code.
+func refuse(args []string, err error) int {
+	refusal, ok := errors.AsType[*config.ExitError](err)
+	if !ok {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	if refusal.Usage {
+		clientcmd.Usage(os.Stdout)
+	}
+	fmt.Fprint(os.Stdout, refusal.Stdout)
+	fmt.Fprint(os.Stderr, refusal.Stderr)
+	if refusal.Code == exit.StatusBadLine && len(args) > 0 {
+		clientcmd.HintAtCommand(os.Stderr, args[0])
+	}
+	return refusal.Code
 }
 
 // markOf keeps the warnings about etcd's ignored settings out of `pando status`.

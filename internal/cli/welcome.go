@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"pando/config"
+	"pando/internal/cli/console"
 )
 
 // welcome is what a first start ends with: where to connect, and a command that works as it is typed on this machine. urls are
@@ -26,11 +27,11 @@ func welcome(cfg *config.Config, urls []string) (line, try string) {
 	case err != nil:
 		return "ready", ""
 	case cfg.SelfManaged():
-		dir := " --data-dir " + quote(cfg.DataDir)
+		dir := " --data-dir " + console.Quote(cfg.DataDir)
 		return readyLine(cfg, cfg.AdvertiseClient...), `eval "$(pando env` + dir +
 			`)"; pando set /greeting hello; pando token` + dir
 	case at.Scheme == "unix" && !cfg.APIs.V2Off:
-		return readyLine(cfg, at.String()), "curl --unix-socket " + quote(at.Host+at.Path) +
+		return readyLine(cfg, at.String()), "curl --unix-socket " + console.Quote(at.Host+at.Path) +
 			" http://localhost/v2/keys/greeting -XPUT -d value=hello"
 	case at.Scheme == "unixs", cfg.APIs.V2Off:
 		return readyLine(cfg, at.String()), ""
@@ -44,7 +45,7 @@ func welcome(cfg *config.Config, urls []string) (line, try string) {
 	}
 	words = append(words, at.String()+"/v2/keys/greeting", "-XPUT", "-d", "value=hello")
 	for i, w := range words {
-		words[i] = quote(w)
+		words[i] = console.Quote(w)
 	}
 	return readyLine(cfg, at.String()), strings.Join(words, " ")
 }
@@ -111,15 +112,4 @@ func authority(t config.TLS, pair tls.Certificate, host string) []string {
 		}
 	}
 	return []string{"--insecure"} // to an address of this machine
-}
-
-// quote writes a word as a shell takes it.
-func quote(word string) string {
-	plain := func(r rune) bool {
-		return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("-_./:=,@%+", r)
-	}
-	if strings.TrimFunc(word, plain) == "" {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

@@ -58,7 +58,7 @@ func main() {
 	page := fmt.Sprintf(head, os.Args[3], os.Args[2])
 	for _, section := range []struct{ title, topic, begin string }{
 		{"COMMANDS", "commands", "\n\n"},
-		{"CLIENT OPTIONS", "set", "Flags of every command:"},
+		{"CLIENT OPTIONS", "common", "Common flags:"},
 		{"SERVER OPTIONS", "flags", "Each flag "},
 	} {
 		cmd := exec.Command(os.Args[1], "help", section.topic)

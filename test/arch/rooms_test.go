@@ -17,12 +17,13 @@ var rooms = map[string]map[string][]string{
 		"wire":    {},
 	},
 	"internal/cli": {
-		"clientcmd": commandImports("keycmd", "treecmd", "admincmd", "backupcmd", "etcdctl3", "undo"),
+		"clientcmd": commandImports("keycmd", "treecmd", "admincmd", "backupcmd", "localcmd", "bench", "etcdctl3", "undo"),
 
 		"keycmd":    commandImports("job", "v3file"),
 		"treecmd":   commandImports("backupcmd", "keyfile", "spill", "undo", "v3file"),
 		"admincmd":  commandImports("migrate", "survey", "undo"),
 		"backupcmd": commandImports("undo"),
+		"localcmd":  commandImports("bench"),
 
 		"session": {"console", "exit", "flags", "keyspace", "undo", "v3conn"},
 		"console": {"keyspace"},

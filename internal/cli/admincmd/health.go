@@ -3,7 +3,6 @@ package admincmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -131,40 +130,3 @@ func explainHealth(con *console.Console, h client.Health) string {
 	}
 	return " (" + h.Reason + ")"
 }
-
-// EndpointHealth asks only the given endpoints whether they are healthy.
-func EndpointHealth(ctx context.Context, s *session.Session, words []string) (failed error) {
-	if err := noWords(words); err != nil {
-		return err
-	}
-	endpoints, err := s.FindEndpoints()
-	if err != nil {
-		return cmp.Or(err, s.Show(console.HealthObject([]string{err.Error()}), func() {}))
-	}
-	var problems []string
-	var text strings.Builder
-	for _, url := range endpoints {
-		h, err := s.HealthAt(ctx, url)
-		if err == nil && !h.Healthy {
-			err = errors.New(cmp.Or(h.Reason, "it cannot carry out writes"))
-		}
-		switch {
-		case err != nil:
-			problems = append(problems, console.WithoutPasswords(url)+": "+err.Error())
-			failed = &exit.Error{Status: exit.StatusUsage}
-		case len(endpoints) > 1:
-			fmt.Fprintln(&text, console.WithoutPasswords(url), healthyAnswer)
-		default:
-			fmt.Fprintln(&text, healthyAnswer)
-		}
-	}
-	return cmp.Or(failed, s.Show(console.HealthObject(problems), func() {
-		fmt.Fprint(s.Out, &text)
-		for _, problem := range problems {
-			fmt.Fprintln(s.Err, "not healthy:", problem)
-		}
-	}))
-}
-
-// healthyAnswer is what `pando health` prints without endpoints, too.
-const healthyAnswer = `{"health": "true"}`

@@ -1,37 +1,41 @@
 package bench
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"flag"
 	"fmt"
-	"io"
+	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"pando/config"
 	"pando/config/duration"
-	"pando/config/flaghelp"
 	"pando/internal/cli/flags"
 )
 
-const usage = `Usage: pando bench WORKLOAD [flags]
-
-Puts load on any server of etcd's v2 or v3 API and measures latency, throughput
-and, of a server on this machine, CPU per request and memory. Ctrl-C ends a run
-early.
+// Help explains `pando bench`.
+func Help() string {
+	return `Measures latency and throughput of any server of etcd's v2 or v3 API and, of a
+server on this machine, CPU per request and memory. Ctrl-C ends a run early.
+Connections are spread over --endpoints. The client's variables are ignored.
 
 Workloads:
-%s
-Workloads with --v3:
-%s
-Flags:
-`
+` + aboutWorkloads(workloads) + "\nWorkloads with --v3:\n" + aboutWorkloads(workloadsV3)
+}
 
-// Options say what load to make. Parse fills them in; Run trusts them.
+// Workloads returns the names of the workloads of both APIs.
+func Workloads() []string {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(workloads)), maps.Keys(workloadsV3))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Options say what load to make. Define fills them in; Run trusts them.
 type Options struct {
 	Workload    string
 	Endpoints   []string       // URLs, http[s]://host[:port] each
@@ -56,14 +60,10 @@ type Options struct {
 	Certificates []tls.Certificate // that the clients show to https endpoints
 }
 
-// Parse reads the arguments behind `pando bench`. The error is flag.ErrHelp if help was
-// asked for, which is then on out; any other says in one line what is wrong.
-func Parse(args []string, out io.Writer) (*Options, error) {
+// Define declares the flags of `pando bench`. The result reads them, once f has inherited the client's
+// global flags and has been parsed. Its error says in one line what is wrong.
+func Define(f *flags.Set) func(words []string) (*Options, error) {
 	o := &Options{}
-	f := flags.New("pando bench")
-	endpoints := f.String("endpoints", "http://127.0.0.1:2379",
-		"`URLs` of servers, separated by commas. The connections are spread over them. "+
-			"Default: the member on this machine, or http://127.0.0.1:2379.")
 	f.IntVar(&o.Clients, "clients", 1, "`Number` of requests in flight at once.")
 	f.IntVar(&o.Connections, "connections", 0,
 		"`Number` of TCP connections. Default: one per client, or with --v3 one per eight.")
@@ -80,29 +80,23 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 		"`Number` of watchers. Each has its own connection, or with --v3 its own stream.")
 	f.IntVar(&o.Reads, "reads", 90, "`Percent` of reads in the workload mixed.")
 	f.Uint64Var(&o.Seed, "seed", 1, "`Seed` of the random choice of keys.")
-	caFile := f.String("ca-file", "", "PEM `file` with the servers' CAs. Default: the system's.")
-	certFile := f.String("cert-file", "", "PEM `file` with the certificate that the clients show.")
-	keyFile := f.String("key-file", "", "PEM `file` with that certificate's key.")
-	f.BoolVar(&o.V3, "v3", false, "Measure the v3 API.")
-	f.StringVar(&o.Username, "username", "", "`NAME:PASSWORD` that each request carries.")
 	pids := f.String("pid", "",
 		"Process `IDs` of the servers, separated by commas. Default: those at local endpoints.")
 	f.BoolVar(&o.JSON, "json", false, "Print one JSON object instead of text.")
-	err := f.Parse(args)
-	if err == nil && f.NArg() > 0 {
-		o.Workload = f.Arg(0)
-		err = f.Parse(f.Args()[1:])
+	return func(words []string) (*Options, error) {
+		if len(words) > 0 {
+			o.Workload = words[0]
+		}
+		return o, o.complete(f, *pids)
 	}
-	if len(args) == 0 || errors.Is(err, flag.ErrHelp) {
-		fmt.Fprintf(out, usage, aboutWorkloads(workloads), aboutWorkloads(workloadsV3))
-		fmt.Fprint(out, flaghelp.Entries(f.FlagSet))
-		return nil, flag.ErrHelp
-	}
-	if err != nil {
-		return nil, err
-	}
+}
+
+// complete fills in the options that follow from other options, or from the client's global flags.
+func (o *Options) complete(f *flags.Set, pids string) (err error) {
+	global := func(name string) string { return f.Lookup(name).Value.String() }
+	o.V3, o.Username = global("v3") == "true", global("username")
 	if err := o.checkLine(f); err != nil {
-		return nil, err
+		return err
 	}
 	if !f.Has("duration") && (o.Count > 0 || o.Workload == "fill") {
 		o.Duration = 0
@@ -112,32 +106,30 @@ func Parse(args []string, out io.Writer) (*Options, error) {
 			o.Connections = (o.Clients + clientsPerConn - 1) / clientsPerConn
 		}
 	}
-	o.Endpoints = config.SplitList(*endpoints)
-	if o.Authorities, err = authorities(*caFile); err != nil {
-		return nil, err
+	o.Endpoints = config.SplitList(cmp.Or(global("endpoints"), "http://127.0.0.1:2379"))
+	if o.Authorities, err = authorities(global("ca-file")); err != nil {
+		return err
 	}
-	if o.Certificates, err = certificates(*certFile, *keyFile); err != nil {
-		return nil, err
+	if o.Certificates, err = certificates(global("cert-file"), global("key-file")); err != nil {
+		return err
 	}
-	if o.PIDs, err = numbers(*pids); err != nil {
-		return nil, err
+	if o.PIDs, err = numbers(pids); err != nil {
+		return err
 	}
-	return o, o.check()
+	return o.check()
 }
 
-// checkLine refuses the words and flags that would have no effect on the run.
+// checkLine refuses the flags that would have no effect on the run.
 func (o *Options) checkLine(f *flags.Set) error {
 	w, known := o.workloads()[o.Workload]
 	switch {
-	case f.NArg() > 0:
-		return fmt.Errorf("%q is neither a flag nor its value", f.Arg(0))
 	case !known: // check explains that
 	case f.Has("reads") && o.Workload != "mixed":
 		return errors.New("--reads is only for the workload mixed")
 	case f.Has("watchers") && !w.watches:
 		return errors.New("--watchers is only for the workloads watch-one and watch-each")
 	}
-	return f.Check("ca-file", "cert-file", "key-file", "username", "pid")
+	return nil
 }
 
 // check says which option makes no sense.
@@ -160,8 +152,6 @@ func (o *Options) check() error {
 		return fmt.Errorf("%q is a workload of the v2 API; omit --v3", o.Workload)
 	case !known:
 		return fmt.Errorf("%q is not a workload; see pando bench --help", o.Workload)
-	case o.Username != "" && !strings.Contains(o.Username, ":"):
-		return fmt.Errorf("--username %s: want name:password", o.Username)
 	case !(o.Rate >= 0 && o.Rate <= 1e7): // nor not a number
 		return fmt.Errorf("--rate %v: want 0 to 10000000", o.Rate)
 	case o.Duration < 0:

@@ -2,10 +2,7 @@ package bench_test
 
 import (
 	"context"
-	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -17,14 +14,28 @@ import (
 	"time"
 
 	"pando/internal/cli/bench"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/session"
 	"pando/test/harness/server"
 	"pando/test/harness/timing"
 )
 
+// parse reads the words that follow `pando bench`.
+func parse(line string) (*bench.Options, error) {
+	f := flags.New("bench")
+	read := bench.Define(f)
+	f.Inherit(session.GlobalFlags())
+	words, err := f.ParseWords(strings.Fields(line), 0)
+	if err != nil {
+		return nil, err
+	}
+	return read(words)
+}
+
 // options are those of a command line.
 func options(t *testing.T, line string, args ...any) *bench.Options {
 	t.Helper()
-	o, err := bench.Parse(strings.Fields(fmt.Sprintf(line, args...)), io.Discard)
+	o, err := parse(fmt.Sprintf(line, args...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -244,12 +255,9 @@ func TestCannotStart(t *testing.T) {
 
 // TestHelp: every workload and flag has its line.
 func TestHelp(t *testing.T) {
-	var out strings.Builder
-	if _, err := bench.Parse([]string{"--help"}, &out); !errors.Is(err, flag.ErrHelp) {
-		t.Error(err)
-	}
+	out := server.Pando(t, "bench", "--help")
 	for _, want := range []string{"get", "qget", "watch-each", "--endpoints", "--rate", "--prepared"} {
-		if !slices.Contains(strings.Fields(out.String()), want) {
+		if !slices.Contains(strings.Fields(out), want) {
 			t.Errorf("the help does not know %s", want)
 		}
 	}

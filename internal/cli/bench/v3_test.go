@@ -3,7 +3,6 @@ package bench_test
 import (
 	"crypto/tls"
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 
@@ -60,7 +59,7 @@ func TestFlagsOfV3AndTLS(t *testing.T) {
 		"page": "add --v3", "cas --v3": "omit --v3", "put --cert-file x": "both or neither",
 		"put --cert-file /none --key-file /none": "no such file",
 	} {
-		if _, err := bench.Parse(strings.Fields(line), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parse(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", line, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"pando/config"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
 )
@@ -16,14 +17,59 @@ type commandLine struct {
 	before *flags.Set // the global flags before the command's name
 	after  *flags.Set // the flags after the name
 	words  []string   // the arguments
+
+	serverFlags []string // for a command that takes them; the server's parser checks them
 }
 
-// clusterFlags are the ways to name the cluster, of which only one can count.
-var clusterFlags = []string{"endpoints", "endpoint", "peers", "discovery-srv"}
+// parse reads the words that follow the command's name.
+func (l *commandLine) parse(args []string) (err error) {
+	if l.cmd.serverFlags && l.isForServer(args) {
+		args, l.serverFlags = cutOutputFlag(args)
+	}
+	l.words, err = l.after.ParseWords(args, l.cmd.rest)
+	return err
+}
 
-// loginFlags say how to log in. They may be empty, so that one script can serve clusters with and
-// without TLS or passwords. A cluster that needs such a flag then refuses the command.
-var loginFlags = []string{"ca-file", "cert-file", "key-file", "username", "password-file"}
+// isForServer reports whether the line has the server's flags, and not the client's. Flags that both
+// have, such as --cert-file, are the server's unless another flag is only the client's.
+func (l *commandLine) isForServer(args []string) bool {
+	if slices.ContainsFunc(l.before.Uses, func(use flags.Use) bool { return use.Name != "output" }) {
+		return false
+	}
+	s, client := blankSession()
+	if client.Parse(args) != nil {
+		return true
+	}
+	isOnlyOfClient := func(use flags.Use) bool { return use.Name != "output" && !config.IsFlag(use.Name) }
+	return !s.NamesEndpoints() && !slices.ContainsFunc(client.Uses, isOnlyOfClient)
+}
+
+// cutOutputFlag separates --output and its value from the other words.
+func cutOutputFlag(args []string) (output, rest []string) {
+	global := session.GlobalFlags()
+	for len(args) > 0 {
+		n, to := 1, &rest
+		if name := flags.Name(args[0]); strings.HasPrefix(args[0], "-") && (name == "o" || name == "output") {
+			n, to = flags.Length(global.FlagSet, args), &output
+		}
+		*to, args = append(*to, args[:n]...), args[n:]
+	}
+	return output, rest
+}
+
+// checkAlias refuses a flag before the command's name that the command may not ignore. The error
+// quotes no value, because the value may be a password.
+func (l commandLine) checkAlias() error {
+	if l.cmd.common.only == nil || l.cmd.common.afterAlias {
+		return nil
+	}
+	for _, use := range l.before.Uses {
+		if l.before.Has(use.Name) && !l.cmd.takes(use.Name) {
+			return fmt.Errorf("--%s before a command is a flag of the client, which this command does not take", use.Name)
+		}
+	}
+	return nil
+}
 
 // conditionFlags limit a write to a key in a certain state. The API takes "" and 0 for no condition.
 var conditionFlags = []string{"swap-with-value", "swap-with-index", "with-value", "with-index"}
@@ -50,7 +96,7 @@ func (l commandLine) checkFlags() error {
 	if err := l.before.Check(loginFlags...); err != nil {
 		return err
 	}
-	return l.after.Check(slices.Concat(loginFlags, conditionFlags)...)
+	return l.after.Check(slices.Concat(loginFlags, conditionFlags, l.cmd.mayBeEmpty)...)
 }
 
 // checkDashes checks the "--" in front of another program's command line. A word that is missing or
@@ -109,10 +155,15 @@ func (l commandLine) checkConditions() error {
 		"Give the key's value or index, or omit the flag", void)
 }
 
-// checkGlobalFlags refuses the flags of every command where they would have no effect.
+// checkGlobalFlags refuses global flags where they would have no effect.
 func (l commandLine) checkGlobalFlags() error {
 	if l.before.Has("version") || l.after.Has("version") {
 		return errors.New("--version and -v print the version, and go with no command. To see the requests, give --debug")
+	}
+	for _, use := range l.after.Uses {
+		if l.after.Inherited(use.Name) && l.after.Has(use.Name) && !l.cmd.takes(use.Name) {
+			return fmt.Errorf("--%s has no effect, because %s %s", use.Name, l.cmd.name, l.cmd.common.why)
+		}
 	}
 	named := slices.DeleteFunc(slices.Clone(clusterFlags), func(name string) bool {
 		return !l.before.Has(name) && !l.after.Has(name)
@@ -155,20 +206,6 @@ func excludes(winner string, parts ...string) rule {
 		return nil
 	}
 }
-
-// ignores is the rule that a command has no use for some global flags. They may still stand before
-// the command's name, as the defaults of a shell's alias.
-func ignores(why string, names ...string) rule {
-	return func(l commandLine) error {
-		if i := slices.IndexFunc(names, l.after.Has); i >= 0 {
-			return fmt.Errorf("--%s has no effect, because %s %s", names[i], l.cmd.name, why)
-		}
-		return nil
-	}
-}
-
-// offline is the rule of the commands that only work on files.
-var offline = ignores("contacts no member", slices.Concat(clusterFlags, loginFlags, []string{"no-sync"})...)
 
 // has reports whether the line has a flag after the command's name, or an argument.
 func (l commandLine) has(part string) bool {

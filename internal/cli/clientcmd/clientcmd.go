@@ -23,14 +23,25 @@ func CalledEtcdctl(program string) bool {
 	return strings.HasPrefix(filepath.Base(program), "etcdctl")
 }
 
-// Wants reports whether a command line of pando's is for the client: its first word that is no flag is the
-// name of a command, or unknown behind flags that only the client has.
-func Wants(args []string) bool {
-	s, f := blankSession()
-	if f.Parse(args) != nil {
-		return hasBadFlag(f, args)
+// ServerFlags reports whether a command line of pando's starts a server, and returns the server's flags.
+// A line is for a command if its first word that is no flag names that command. An unknown word there
+// counts as a mistyped command, unless the line may as well be the server's.
+func ServerFlags(args []string, asEtcd bool) (serverFlags []string, ok bool) {
+	all := commands()
+	if len(args) > 0 && all.named(args[0]).isServer() {
+		return args[1:], true
 	}
-	return isCommand(f.Args()) || ((s.NamesEndpoints() || s.NoSync || s.V3) && f.NArg() > 0)
+	s, global := blankSession()
+	if global.Parse(all.commandFirst(args)) != nil {
+		return args, !all.hasBadFlag(global, args)
+	}
+	switch word := global.Arg(0); {
+	case word == "":
+		return args, true
+	case all.begins(word), s.NamesEndpoints(), s.NoSync, s.V3:
+		return nil, false
+	}
+	return args, asEtcd || strings.HasPrefix(args[0], "-")
 }
 
 // blankSession returns a session without input or output, and the flags that fill it in.
@@ -41,39 +52,22 @@ func blankSession() (*session.Session, *flags.Set) {
 
 // hasBadFlag reports whether flags that cannot be read stand before a command, on a line that has
 // none of the server's own. A directory may be called like a command: --data-dir backup.
-func hasBadFlag(global *flags.Set, args []string) bool {
+func (t table) hasBadFlag(global *flags.Set, args []string) bool {
 	rest := args
 	for len(rest) > 0 && strings.HasPrefix(rest[0], "-") {
 		unknown := global.Lookup(flags.Name(rest[0])) == nil
 		rest = rest[flags.Length(global.FlagSet, rest):]
-		if unknown && len(rest) > 0 && !isCommand(rest) && !strings.HasPrefix(rest[0], "-") {
+		if unknown && len(rest) > 0 && !t.begins(rest[0]) && !strings.HasPrefix(rest[0], "-") {
 			rest = rest[1:] // its value
 		}
 	}
-	return isCommand(rest) && !slices.ContainsFunc(args, func(word string) bool {
+	return len(rest) > 0 && t.begins(rest[0]) && !slices.ContainsFunc(args, func(word string) bool {
 		name := flags.Name(word)
 		return strings.HasPrefix(word, "-") && global.Lookup(name) == nil && config.IsFlag(name)
 	})
 }
 
-// isCommand reports whether the words begin with a command, or with the first word of several.
-func isCommand(words []string) bool {
-	return find(words) != nil || len(words) > 0 && group(words[0]) != nil
-}
-
-// NamesEndpoints reports whether these are flags of the client that say which server to ask.
-func NamesEndpoints(args []string) bool {
-	s, f := blankSession()
-	return f.Parse(args) == nil && s.NamesEndpoints()
-}
-
-// AsksVersion reports whether this is the command version, after any flags of the client.
-func AsksVersion(args []string) bool {
-	f := session.GlobalFlags()
-	return f.Parse(args) == nil && f.Arg(0) == "version"
-}
-
-// Main runs the client and returns its exit status. A signal that ends a command ends the process, too.
+// Main runs a command and returns its exit status. A signal that ends a command ends the process, too.
 func Main(program string, args []string) int {
 	s := session.New(console.New(os.Stdout, os.Stderr, CalledEtcdctl(program)), os.Stdin)
 	signals := make(chan os.Signal, 1)

@@ -2,13 +2,18 @@ package clientcmd
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"slices"
 	"strings"
 
 	"pando/internal/cli/admincmd"
 	"pando/internal/cli/backupcmd"
+	"pando/internal/cli/bench"
+	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keycmd"
+	"pando/internal/cli/localcmd"
 	"pando/internal/cli/session"
 	"pando/internal/cli/treecmd"
 	"pando/internal/cli/undo"
@@ -20,14 +25,23 @@ type definition func(*flags.Set) session.Action
 // noFlags is the definition of a command that has only the global flags.
 func noFlags(do session.Action) definition { return func(*flags.Set) session.Action { return do } }
 
-// command is an entry of the table.
+// command is a row of the table.
 type command struct {
-	name    string // one word, or two: "member list"
-	words   string // what follows it, as help shows it; check takes the number of arguments from here
-	about   string // one line
-	example string // lines that can be typed as they are
-	define  definition
-	rules   []rule // which flags and arguments do not go together
+	name    string   // one word, or two: "member list"
+	also    []string // other names, which help does not show
+	words   string   // what follows the name, as help shows it; check takes the number of arguments from here
+	choices []string // what the first argument may be, for completion
+	about   string   // one line
+	more    string   // further paragraphs of the help
+	example string   // lines that can be typed as they are
+
+	define      definition  // declares the command's own flags
+	common      commonFlags // which of the common flags it takes
+	v3          bool        // takes --v3
+	serverFlags bool        // takes the server's flags too, and gets them as its arguments
+	onMember    bool        // takes localcmd.MemberFlags, which may also stand before its name
+	mayBeEmpty  []string    // its own flags whose value may be empty
+	rules       []rule      // which flags and arguments do not go together
 
 	usageStatus int // the exit status of a line that check refuses; 0: the usual status
 
@@ -35,19 +49,19 @@ type command struct {
 	long    bool // may last: no --total-timeout unless it is given
 	endless bool // runs until Ctrl-C, which is success
 	plain   bool // about members, users or roles: errors have no prefix, and status 1
-	v3      bool // takes --v3
+	local   bool // is one of localCommands
 }
 
 // commands is the table, in the order in which help shows it.
-func commands() []*command {
-	return slices.Concat(keyCommands(), treeCommands(), adminCommands())
+func commands() table {
+	return slices.Concat(keyCommands(), treeCommands(), adminCommands(), localCommands())
 }
 
 // keyCommands are about single keys, as etcd's client has them.
 func keyCommands() []*command {
 	return []*command{
 		{name: "get", words: "KEY", about: "print a value", define: withAt(keycmd.Get), v3: true,
-			example: "pando get /config/name\npando get -r /config          # KEY<TAB>VALUE of everything below\npando get --wait /db/host      # as soon as the key exists\npando get --v3 greeting"},
+			example: "pando get /config/name\npando get -r /config          # KEY<TAB>VALUE of everything below\npando get --v3 greeting"},
 		{name: "set", words: "KEY [VALUE]", about: "write a value; without one, what is on standard input", define: keycmd.Set, v3: true,
 			example: "pando set /config/name web\npando set /config/file < app.conf\npando set --swap-with-value web /config/name db"},
 		{name: "mk", words: "KEY [VALUE]", about: "write a value if there is none", define: keycmd.Mk, v3: true,
@@ -94,14 +108,14 @@ func treeCommands() []*command {
 			},
 			example: "pando backup /var/backups/pando/ --keep 7\npando backup - | ssh backup@host 'cat > pando.snap'"},
 		{name: "restore", words: "FILE|DIR|URL", about: "make a member of a new cluster from a backup or a stopped member", define: backupcmd.Restore, long: true,
-			rules: []rule{offline},
+			common: offline,
 			example: "pando restore pando.snap --data-dir /var/lib/pando\n" +
 				"pando restore /var/lib/pando/.keep/old --data-dir /var/lib/pando\n" +
 				"pando restore pando.snap --data-dir /var/lib/pando --name n1 --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380"},
 		{name: "inspect", words: "FILE|DIR|URL", about: "say what a backup or a data directory holds", define: backupcmd.Inspect, long: true,
-			rules: []rule{offline}},
+			common: offline},
 		{name: "dump-log", words: "DIR", about: "print the log of a member, entry by entry", define: backupcmd.DumpLog, long: true,
-			rules: []rule{offline, excludes("--data-dir", "DIR")}},
+			common: offline, rules: []rule{excludes("--data-dir", "DIR")}},
 		{name: "diff", words: "DIR FILE|URL", about: "compare a directory with a file or another cluster, or with its past", define: withAt(noFlags(treecmd.Diff)), v3: true, long: true,
 			usageStatus: 2, // 1 means a difference
 			example:     "pando diff /config config.json\npando diff /config http://10.0.0.2:2379/config\npando diff /config --at 10m          # what has changed since"},
@@ -112,13 +126,14 @@ func treeCommands() []*command {
 			rules:   []rule{excludes("--listen", "VALUE", "--ttl")},
 			example: "pando elect /service/leader \"$(uname -n)\" -- ./serve\npando elect --listen /service/leader"},
 		{name: "mirror", words: "SOURCE DESTINATION", about: "keep a directory of another cluster the same", define: treecmd.Mirror, v3: true, long: true, endless: true,
-			rules:   []rule{needs("--prune", "--force"), ignores("takes its clusters from its arguments", clusterFlags...)},
+			rules:   []rule{needs("--prune", "--force")},
+			common:  commonFlags{except: append(clusterFlags, "insecure-discovery"), why: "takes its clusters from its arguments"},
 			example: "pando mirror --prune http://10.0.0.1:2379/config http://10.1.0.1:2379/config"},
 		{name: "share", words: "[DIR]", about: "let a directory belong to both APIs; without one, show who uses which", define: treecmd.Share, long: true,
 			rules:   []rule{needs("DIR", "--keep"), needs("--keep", "--force"), excludes("--end", "--force")},
 			example: "pando share /service\npando share --end /service"},
 		{name: "completion", words: "bash|zsh|fish", about: "print what a shell needs to complete commands and keys", define: noFlags(completion),
-			rules:   []rule{offline},
+			common: offline, choices: slices.Sorted(maps.Keys(completions)),
 			example: "source <(pando completion bash)"},
 		{name: "complete", define: complete, v3: true},
 	}
@@ -165,6 +180,50 @@ func adminCommands() []*command {
 	}
 }
 
+// localCommands are about this machine or this program. As the server does, they exit with status 2
+// after wrong usage, and with 1 after any other failure. etcdctl has none of them.
+func localCommands() []*command {
+	rows := []*command{
+		{name: "serve", also: []string{"server", "start", "run"}, about: "start a member; `pando [flags]` is the same", define: noFlags(misplacedServe),
+			common: commonFlags{only: []string{"help"}}, serverFlags: true},
+		{name: "local", words: "[-- MEMBER-FLAG ...]", about: "try a cluster of three on this machine", more: localcmd.LocalHelp, define: localcmd.Local,
+			common:  commonFlags{only: []string{"help"}, why: "starts a cluster of its own"},
+			example: "pando local -- --log-level info"},
+		{name: "token", also: []string{"tokens"}, words: "[create]", about: "after --init: print a new token for --join", more: localcmd.TokenHelp, define: localcmd.Token,
+			common: onThisMachine, onMember: true},
+		{name: "token list", also: []string{"token ls"}, about: "list the tokens that are valid", define: localcmd.TokenList,
+			common: onThisMachine, onMember: true},
+		{name: "token revoke", also: []string{"token remove", "token rm", "token delete"}, words: "ID|TOKEN|@FILE", about: "end a token", define: localcmd.TokenRevoke,
+			common: onThisMachine, onMember: true},
+		{name: "cert", also: []string{"certs"}, words: "NAME", about: "after --init: make a program's certificate and user", more: localcmd.CertHelp, define: localcmd.Cert,
+			common: onThisMachine, onMember: true,
+			example: "pando cert app --out certs --allow /app/"},
+		{name: "cert list", also: []string{"cert ls"}, about: "list the names that have certificates", define: localcmd.CertList,
+			common: onThisMachine, onMember: true},
+		{name: "cert revoke", also: []string{"cert remove", "cert rm", "cert delete"}, words: "NAME", about: "end the certificates of a name", more: localcmd.CertRevokeHelp, define: localcmd.CertRevoke,
+			common: onThisMachine, onMember: true},
+		{name: "env", about: "after --init: print root's variables for clients", more: localcmd.EnvHelp, define: localcmd.Env,
+			common: onThisMachine, onMember: true,
+			example: `eval "$(pando env)"`},
+		{name: "health", about: "check the server on this machine, or at --endpoints", more: localcmd.HealthHelp, define: noFlags(localcmd.Health),
+			serverFlags: true},
+		{name: "bench", words: "WORKLOAD", choices: bench.Workloads(), about: "put load on a server and measure it", more: bench.Help(), define: localcmd.Bench, v3: true,
+			common:     commonFlags{only: append(loginFlags, "endpoints", "output"), why: "makes its own connections"},
+			mayBeEmpty: []string{"pid"}},
+		{name: "version", about: "print the version, and the etcd that it matches", define: noFlags(localcmd.Version),
+			common: commonFlags{only: []string{"output"}, why: "contacts no member", afterAlias: true}},
+		{name: "help", words: "[COMMAND|TOPIC]", choices: []string{"commands", "common", "flags"}, about: "explain a command, or list all commands or flags", define: noFlags(help),
+			common: commonFlags{only: []string{"help"}, why: "only prints text", afterAlias: true}},
+	}
+	for _, c := range rows {
+		c.local, c.long, c.usageStatus = true, true, exit.StatusBadLine
+		if c.onMember {
+			c.rules = append(c.rules, excludes("--data-dir", "--name", "--config-file"))
+		}
+	}
+	return rows
+}
+
 // hasFormatsInEtcdctl reports whether the command obeys --output under the name etcdctl. The others
 // ignore it there, as in etcd's client, and scripts read their text.
 func (c *command) hasFormatsInEtcdctl() bool {
@@ -186,38 +245,35 @@ func (c *command) isKeyCommand() bool {
 // isForShells reports whether only completion scripts run the command.
 func (c *command) isForShells() bool { return c.about == "" }
 
-// Commands calls show for each command, in the order of the help, with what follows its name and a line about it.
+// isServer reports whether this is the row of `serve`, which package cli runs. c may be nil.
+func (c *command) isServer() bool { return c != nil && c.name == "serve" }
+
+// misplacedServe refuses a line in which `serve` is not the first word.
+func misplacedServe(context.Context, *session.Session, []string) error {
+	return errors.New("this word has to come first")
+}
+
+// Commands calls show for each command of the cluster's client, with what follows its name and a line
+// about it. It leaves out the commands about this machine or this program.
 func Commands(show func(name, words, about string)) {
-	for _, c := range commands() {
-		if !c.isForShells() {
+	for _, c := range commands().listed() {
+		if !c.local {
 			show(c.name, c.words, c.about)
 		}
 	}
 }
 
-// Names are the names of all commands, such as "get" and "member list".
+// Names are the names of those commands, such as "get" and "member list".
 func Names() (names []string) {
 	Commands(func(name, _, _ string) { names = append(names, name) })
 	return names
-}
-
-// find returns the command that the words begin with, nil if there is none.
-func find(words []string) *command {
-	for _, c := range commands() {
-		first, second, two := strings.Cut(c.name, " ")
-		if len(words) > 0 && words[0] == first && (!two || len(words) > 1 && words[1] == second) {
-			return c
-		}
-	}
-	return nil
 }
 
 // withAt adds --at to a command that only reads.
 func withAt(define definition) definition {
 	return func(f *flags.Set) session.Action {
 		var at *undo.Moment
-		f.Moment(&at, "at",
-			"Read the past: at an `index` (with --v3 a revision), at a time such as 21:30, or a while ago, such as 10m.")
+		f.Moment(&at, "at", "Read the past: an `index` or revision, a time (21:30), or an age (10m).")
 		do := define(f)
 		return func(ctx context.Context, s *session.Session, words []string) error {
 			// A pipe gets the bytes that it got at that moment.
@@ -225,11 +281,4 @@ func withAt(define definition) definition {
 			return do(ctx, s, words)
 		}
 	}
-}
-
-// healthCommand is `pando health --endpoints URL`. It is not in the table, because without endpoints
-// that command takes the server's flags, and package cli runs it.
-var healthCommand = &command{
-	name: "health", about: "ask each endpoint whether it is healthy", plain: true, long: true,
-	define: noFlags(admincmd.EndpointHealth),
 }

@@ -3,7 +3,6 @@ package clientcmd
 import (
 	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -106,43 +105,94 @@ func candidates(ctx context.Context, s *session.Session, words []string) (found 
 		return nil
 	}
 	before, last := words[:len(words)-1], words[len(words)-1]
-	global := s.DefineFlags() // those of the line that is completed
-	cmd := (*command)(nil)
-	if global.Parse(before) == nil {
-		cmd = find(global.Args())
-	}
-	for _, word := range before {
-		if strings.HasPrefix(word, "-") {
-			s.Given[flags.Name(word)] = true
-		}
-	}
-	s.V3 = s.V3 || slices.Contains(before, "--v3")
-	switch isFlag := strings.HasPrefix(last, "-"); {
-	case isFlag && !s.Etcdctl && mayStartServer(before):
-		found = config.FlagNames()
-		if global.NArg() == 0 { // a command of the client may still follow
-			found = slices.Compact(slices.Sorted(slices.Values(append(found, flagNames(s.Console, nil)...))))
-		}
-	case global.NArg() > 0 && !isCommand(global.Args()) && !s.Etcdctl: // it has other flags than the client
-	case isFlag:
-		found = flagNames(s.Console, cmd)
-	case cmd == nil:
-		found = commandWords(s.Console, global.Args())
-	case cmd.takesKey():
-		_, _ = flagsOf(cmd, global).ParseWords(global.Args(), 0) // --endpoints may follow the command
-		ctx, cancel := context.WithTimeout(ctx, completePatience)
-		defer cancel()
-		found = slices.DeleteFunc(keysBelow(ctx, s, last), misleads)
+	if strings.HasPrefix(last, "-") {
+		found = flagCandidates(s.Console, before)
+	} else {
+		found = wordCandidates(ctx, s, before, last)
 	}
 	return slices.DeleteFunc(found, func(word string) bool { return !strings.HasPrefix(word, last) })
 }
 
-// mayStartServer reports whether a command line that begins with these words can be the server's.
-func mayStartServer(words []string) bool {
-	if len(words) == 0 || words[0] == "serve" {
-		return true
+// flagCandidates returns the flags that may follow the words.
+func flagCandidates(con *console.Console, before []string) []string {
+	all, global := commandsOf(con), session.GlobalFlags()
+	var names []string
+	if _, ok := ServerFlags(before, false); ok && !con.Etcdctl {
+		names = config.FlagNames()
 	}
-	return strings.HasPrefix(words[0], "-") && config.IsFlag(flags.Name(words[0])) && !Wants(words)
+	if global.Parse(all.commandFirst(before)) != nil {
+		return names
+	}
+	cmd, _ := all.resolve(global.Args())
+	if cmd == nil && global.NArg() > 0 && !all.begins(global.Arg(0)) {
+		return names
+	}
+	if cmd != nil && cmd.serverFlags {
+		names = config.FlagNames()
+	}
+	own, common := offeredFlags(cmd)
+	for _, fl := range slices.Concat(own, common) {
+		names = append(names, "--"+fl.Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// wordCandidates returns the commands, choices or keys that may follow the words. It returns nothing
+// where a flag's value is due, so that the shell offers files.
+func wordCandidates(ctx context.Context, s *session.Session, before []string, begun string) []string {
+	all, global := commandsOf(s.Console).listed(), s.DefineFlags() // those of the line that is completed
+	if global.Parse(all.commandFirst(before)) != nil {
+		return nil
+	}
+	words := global.Args()
+	if len(words) > 0 && words[0] == "help" {
+		return all.helpWords(words[1:])
+	}
+	cmd, args := all.resolve(words)
+	f := flagsOf(cmd, global)
+	arguments, err := f.ParseWords(args, 0) // --endpoints may follow the command
+	switch {
+	case err != nil:
+		return nil
+	case len(words) == 0:
+		return all.nextWords("")
+	case cmd == nil && len(arguments) == 0:
+		return all.nextWords(words[0] + " ")
+	case cmd == nil:
+		return nil
+	case cmd.takesKey():
+		global.Visit(s.NoteFlag)
+		f.Visit(s.NoteFlag)
+		ctx, cancel := context.WithTimeout(ctx, completePatience)
+		defer cancel()
+		return slices.DeleteFunc(keysBelow(ctx, s, begun), misleads)
+	case len(arguments) == 0:
+		return slices.Concat(all.nextWords(cmd.name+" "), cmd.choices)
+	}
+	return nil
+}
+
+// helpWords returns what may follow `help` and these words.
+func (t table) helpWords(words []string) []string {
+	if len(words) > 0 {
+		return t.nextWords(strings.Join(words, " ") + " ")
+	}
+	if help := t.named("help"); help != nil {
+		return append(t.nextWords(""), help.choices...)
+	}
+	return t.nextWords("")
+}
+
+// nextWords returns the words that continue the beginning of a command's name.
+func (t table) nextWords(beginning string) (words []string) {
+	for _, c := range t {
+		if rest, ok := strings.CutPrefix(c.name, beginning); ok {
+			word, _, _ := strings.Cut(rest, " ")
+			words = append(words, word)
+		}
+	}
+	return slices.Compact(words)
 }
 
 // misleads reports whether a key would be read as a flag or as several keys, or would control the
@@ -153,38 +203,9 @@ func misleads(key string) bool {
 
 // takesKey reports whether the first word behind the command is a key.
 func (c *command) takesKey() bool {
-	return slices.ContainsFunc([]string{"KEY", "[KEY", "DIR", "[DIR", "FROM"}, func(word string) bool {
+	return c.takes("endpoints") && slices.ContainsFunc([]string{"KEY", "[KEY", "DIR", "[DIR", "FROM"}, func(word string) bool {
 		return strings.HasPrefix(c.words, word)
 	})
-}
-
-func flagNames(con *console.Console, cmd *command) []string {
-	var names []string
-	flagsOf(cmd, session.GlobalFlags()).VisitAll(func(fl *flag.Flag) {
-		if offers(con, cmd, fl) {
-			names = append(names, "--"+fl.Name)
-		}
-	})
-	return names
-}
-
-// commandWords are the first words of commands or, behind `member` and the like, the second ones.
-func commandWords(con *console.Console, before []string) []string {
-	var words []string
-	for _, name := range Names() {
-		first, second, _ := strings.Cut(name, " ")
-		switch {
-		case len(before) == 0:
-			words = append(words, first)
-		case len(before) == 1 && before[0] == first && second != "" && !lacks(con, name):
-			words = append(words, second)
-		}
-	}
-	if len(before) == 0 && !con.Etcdctl {
-		isListed := func(word string) bool { return slices.Contains(words, word) }
-		words = append(words, slices.DeleteFunc(TaskWords(), isListed)...)
-	}
-	return words
 }
 
 // maxCompletions is how many keys a shell is offered.

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
+	"pando/config"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/keycmd"
@@ -20,6 +21,7 @@ import (
 	"pando/internal/cli/session"
 	"pando/internal/cli/treecmd"
 	"pando/internal/cli/v3conn"
+	"pando/internal/network/endpoint"
 )
 
 // report prints why a command has failed, and returns the exit status.
@@ -36,6 +38,9 @@ func report(ctx context.Context, s *session.Session, cmd *command, endless bool,
 		}
 		return statusAfterSignal(context.Cause(ctx), endless)
 	}
+	if cmd.local {
+		return reportLocal(s.Console, cmd, err)
+	}
 	f := failureOf(s.Console, cmd, err)
 	switch {
 	case f.Text == "":
@@ -45,6 +50,23 @@ func report(ctx context.Context, s *session.Session, cmd *command, endless bool,
 		explainFailure(ctx, s, cmd, f)
 	}
 	return f.Status
+}
+
+// reportLocal is report for localCommands. The client's advice is about endpoints and logins, which
+// most of these commands do not take.
+func reportLocal(con *console.Console, cmd *command, err error) int {
+	failed := console.Failure{Error: config.Redacted(err.Error()), UnknownOutcome: errors.Is(err, endpoint.ErrInDoubt)}
+	status := exit.StatusUsage
+	if own, ok := errors.AsType[*exit.Error](err); ok {
+		status = own.Status
+	}
+	if status == exit.StatusBadLine {
+		failed.Advice = []string{"See 'pando " + cmd.name + " --help'."}
+	}
+	if failed.Error != "" {
+		con.Format.Fail(con.Err, "pando "+cmd.name+": ", failed)
+	}
+	return status
 }
 
 // failureOf gives an error the text and the exit status that it has in etcd's client.

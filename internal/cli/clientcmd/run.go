@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"strings"
@@ -14,71 +15,75 @@ import (
 	"pando/internal/cli/session"
 )
 
-// run finds the command, reads its flags, carries it out, and prints why it failed.
+// run finds the command that a line names, and runs it.
 func run(ctx context.Context, s *session.Session, args []string) int {
-	global := s.DefineFlags()
-	if err := cmp.Or(s.TimeoutsFromEnv(global), global.Parse(args)); err != nil {
+	global, all := s.DefineFlags(), commandsOf(s.Console)
+	wrongVariable := s.TimeoutsFromEnv(global)
+	if err := global.Parse(all.commandFirst(args)); err != nil {
 		return wrongUsage(s.Console, nil, err)
 	}
 	words := global.Args()
-	if len(words) > 1 && words[0] == "help" && isCommand(words[1:]) {
+	if len(words) > 1 && words[0] == "help" && all.begins(words[1]) {
 		words, s.Help = words[1:], true
 	}
-	if len(words) > 0 && group(words[0]) != nil { // member --debug list
-		if err := global.Parse(words[1:]); err != nil {
-			return wrongUsage(s.Console, nil, err)
-		}
-		words = append(words[:1:1], global.Args()...)
+	cmd, args := all.resolve(words)
+	switch {
+	case cmd == nil:
+		return withoutCommand(s, global, words)
+	case wrongVariable != nil && !cmd.local: // a health check must not depend on the client's variables
+		return wrongUsage(s.Console, nil, wrongVariable)
 	}
-	cmd := find(words)
-	if len(words) > 0 && words[0] == healthCommand.name && !s.Etcdctl {
-		cmd = healthCommand
+	return cmd.run(ctx, s, global, args)
+}
+
+// run reads the flags that follow the command's name, carries the command out, and prints why it failed.
+func (c *command) run(ctx context.Context, s *session.Session, global *flags.Set, args []string) int {
+	line := commandLine{cmd: c, before: global, after: flags.New(c.name)}
+	do := c.define(line.after)
+	line.after.Inherit(global)
+	if err := line.checkAlias(); err != nil && !s.Help {
+		return report(ctx, s, c, false, err)
 	}
-	if cmd == nil || lacks(s.Console, cmd.name) {
-		return withoutCommand(s, words)
-	}
-	f := flags.New(cmd.name)
-	do := cmd.define(f)
-	f.Inherit(global)
-	words, err := f.ParseWords(words[strings.Count(cmd.name, " ")+1:], cmd.rest)
+	err := line.parse(args)
 	switch {
 	case err != nil:
-		return wrongUsage(s.Console, cmd, err)
+		return wrongUsage(s.Console, c, err)
 	case s.Help:
-		explain(s.Console, cmd, f)
-		return report(ctx, s, cmd, false, s.Flush())
-	case s.V3 && !cmd.v3:
-		return wrongUsage(s.Console, cmd, whyNoV3(cmd))
+		explain(s.Console, c)
+		return report(ctx, s, c, false, s.Flush())
+	case s.V3 && !c.v3 && !c.common.afterAlias:
+		return wrongUsage(s.Console, c, whyNoV3(c))
 	case !s.Etcdctl && s.Format.Check() != nil:
-		return wrongUsage(s.Console, cmd, s.Format.Check())
-	case s.Etcdctl && !cmd.hasFormatsInEtcdctl():
+		return wrongUsage(s.Console, c, s.Format.Check())
+	case s.Etcdctl && !c.hasFormatsInEtcdctl():
 		s.Format = console.Simple
 	}
 	global.Visit(s.NoteFlag)
-	f.Visit(s.NoteFlag)
-	line := commandLine{cmd: cmd, before: global, after: f, words: words}
+	line.after.Visit(s.NoteFlag)
 	if err := line.check(s); err != nil {
-		usage := "usage: " + synopsis(s.Console, cmd)
+		usage := "usage: " + synopsis(s.Console, c)
 		s.Format.Fail(s.Err, exit.Prefix, console.Failure{Error: err.Error(), Advice: []string{usage}})
-		return cmp.Or(cmd.usageStatus, exit.StatusUsage)
+		return cmp.Or(c.usageStatus, exit.StatusUsage)
 	}
-	limited, cancel := s.Begin(ctx, cmd.name, cmd.long)
+	limited, cancel := s.Begin(ctx, c.name, c.long)
 	defer cancel()
-	err = do(limited, s, words)
-	if flushed := s.Flush(); err == nil {
-		err = flushed
+	err = do(limited, s, append(line.words, line.serverFlags...))
+	if err == flag.ErrHelp { // the command has nothing to do without arguments
+		explain(s.Console, c)
+		err = nil
 	}
-	return report(ctx, s, cmd, isEndless(s.Console, cmd, f), err)
+	return report(ctx, s, c, isEndless(s.Console, c, line.after), cmp.Or(err, s.Flush()))
 }
-
-// lacks reports whether a command is unknown under the program's name. To etcdctl, this one is v3's.
-func lacks(con *console.Console, command string) bool { return con.Etcdctl && command == "auth status" }
 
 // wrongUsage says what is wrong with the flags. etcd's client writes that to standard output.
 func wrongUsage(con *console.Console, cmd *command, err error) int {
+	status := exit.StatusUsage
+	if cmd != nil && cmd.local {
+		status = exit.StatusBadLine
+	}
 	if con.JSON() && !con.Etcdctl {
 		con.Format.Fail(con.Err, "", console.Failure{Error: err.Error()})
-		return exit.StatusUsage
+		return status
 	}
 	var to io.Writer = con.Err
 	if con.Etcdctl {
@@ -97,7 +102,7 @@ func wrongUsage(con *console.Console, cmd *command, err error) int {
 	if name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); unknown {
 		hintAtFlag(con, cmd, name)
 	}
-	return exit.StatusUsage
+	return status
 }
 
 // whyNoV3 refuses --v3 for a command that does not take it.

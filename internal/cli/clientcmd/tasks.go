@@ -7,16 +7,12 @@ import (
 	"strings"
 )
 
-// This file groups the commands of the client and of the server by what people want to do. The
-// help and the completion of pando follow it.
+// This file groups the commands by what people want to do, for the help of pando.
 
 // task is a heading, and the first words of its commands.
 type task struct{ heading, words string }
 
-// EachCommand calls show for each command, in the order of their table.
-type EachCommand func(show func(name, args, about string))
-
-// allTasks puts the everyday commands first. A command of the client need not be named here: see arrange.
+// allTasks puts the everyday commands first. A command need not be named here: see arrangeTasks.
 var allTasks = []task{
 	{"Read and write keys", "get set ls rm watch edit cp mv mk update"},
 	{"Work on directories", "tree du mkdir rmdir setdir updatedir prune"},
@@ -30,46 +26,38 @@ var allTasks = []task{
 	{"About this program", "help version completion"},
 }
 
-// TaskWords returns the first words that are named above. They include all commands of the server.
-func TaskWords() (words []string) {
-	for _, task := range allTasks {
-		words = append(words, strings.Fields(task.words)...)
-	}
-	return words
-}
-
 // arrangeTasks returns the tasks with every command. A command that no task names joins the task of the
 // command before it.
-func arrangeTasks(each EachCommand) []task {
+func (t table) arrangeTasks() []task {
 	tasks, current := slices.Clone(allTasks), 0
-	each(func(name, _, _ string) {
-		first, _, _ := strings.Cut(name, " ")
+	for _, c := range t.listed() {
+		first, _, _ := strings.Cut(c.name, " ")
 		i := slices.IndexFunc(tasks, func(t task) bool { return slices.Contains(strings.Fields(t.words), first) })
 		if i >= 0 {
 			current = i
 		} else {
 			tasks[current].words += " " + first
 		}
-	})
+	}
 	return tasks
 }
 
-// SummarizeTasks prints a line for each task.
-func SummarizeTasks(to io.Writer, each EachCommand) {
-	for _, task := range arrangeTasks(each) {
+// summarizeTasks prints a line for each task.
+func (t table) summarizeTasks(to io.Writer) {
+	for _, task := range t.arrangeTasks() {
 		fmt.Fprintf(to, "  %-22s %s\n", task.heading, strings.ReplaceAll(task.words, " ", ", "))
 	}
 }
 
-// ListTasks prints a line for each command, under the heading of its task.
-func ListTasks(to io.Writer, each EachCommand) {
+// listTasks prints a line for each command, under the heading of its task.
+func (t table) listTasks(to io.Writer) {
 	lines := map[string]string{}
-	each(func(name, _, about string) {
-		first, _, _ := strings.Cut(name, " ")
-		lines[first] += fmt.Sprintf("  %-16s %s\n", name, about)
-	})
+	for _, c := range t.listed() {
+		first, _, _ := strings.Cut(c.name, " ")
+		lines[first] += fmt.Sprintf("  %-16s %s\n", c.name, c.about)
+	}
 	fmt.Fprintln(to, "usage: pando [flags] COMMAND [flags] ...")
-	for _, task := range arrangeTasks(each) {
+	for _, task := range t.arrangeTasks() {
 		fmt.Fprintf(to, "\n%s:\n", task.heading)
 		for word := range strings.FieldsSeq(task.words) {
 			fmt.Fprint(to, lines[word])

@@ -3,8 +3,6 @@ package console
 import (
 	"fmt"
 	"io"
-	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -55,25 +53,6 @@ func WriteJSON(to io.Writer, value any) error {
 	return err
 }
 
-// CutFormat takes the flag out of the arguments of a command that reads its other flags itself.
-func CutFormat(args []string) (f Format, rest []string) {
-	f = Simple
-	for len(args) > 0 && args[0] != "--" {
-		name, value, inline := strings.Cut(args[0], "=")
-		isFlag := slices.Contains([]string{"-o", "--o", "-output", "--output"}, name)
-		switch {
-		case !isFlag:
-			rest = append(rest, args[0])
-		case inline || len(args) == 1:
-			f = Format(value)
-		default:
-			f, args = Format(args[1]), args[1:]
-		}
-		args = args[1:]
-	}
-	return f, append(rest, args...)
-}
-
 // Object is a result that is built in one place and needs no type.
 type Object map[string]any
 
@@ -104,12 +83,6 @@ func (f Format) Fail(to io.Writer, prefix string, failed Failure) {
 	}
 	lines := append([]string{prefix + failed.Error}, failed.Advice...)
 	_ = f.Println(to, failed, strings.Join(lines, "\n")) // there is no other place to report to
-}
-
-// HealthObject is the result of `pando health`. It has the field of GET /health, and the same as a boolean.
-func HealthObject(problems []string) Object {
-	healthy := len(problems) == 0
-	return Object{"health": strconv.FormatBool(healthy), "healthy": healthy, "problems": JSONList(problems)}
 }
 
 // WithKey adds a key to a result. A key that is not UTF-8 is in base64.

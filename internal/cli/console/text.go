@@ -69,6 +69,17 @@ func CommandLine(words []string) string {
 	return strings.Join(quoted, " ")
 }
 
+// Quote writes a word as any POSIX shell takes it.
+func Quote(word string) string {
+	plain := func(r rune) bool {
+		return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("-_./:=,@%+", r)
+	}
+	if strings.TrimFunc(word, plain) == "" {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
 // WithoutPasswords hides the passwords in a list of URLs, so that a message may repeat the list.
 func WithoutPasswords(urls string) string {
 	return regexp.MustCompile(`((?:^|,|//)[^:/,@]*):[^/]*@`).ReplaceAllString(config.Redacted(urls), "$1:xxxxx@")

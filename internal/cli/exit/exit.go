@@ -22,6 +22,9 @@ const (
 	StatusSignal      = 128 // and the signal's number, as shells have it
 )
 
+// StatusBadLine is the status of wrong usage in the server, and in the commands of package localcmd.
+const StatusBadLine = 2
+
 // Error is an error that knows how the process ends.
 type Error struct {
 	Status int
@@ -46,6 +49,9 @@ func With(status int, err error) *Error {
 
 // Usage returns the error of a command that was called in the wrong way.
 func Usage(text string) *Error { return &Error{Status: StatusUsage, Text: text} }
+
+// BadLine is Usage for the commands of package localcmd.
+func BadLine(err error) *Error { return &Error{Status: StatusBadLine, Text: err.Error(), Cause: err} }
 
 // Failed gives an error the status 1. It keeps only the text, so no advice depends on the cause.
 func Failed(err error) *Error { return Usage(Text(err)) }

@@ -24,7 +24,8 @@ type Set struct {
 	Uses   []Use // the flags that have been parsed, in their order
 	Dashes int   // how many words ParseWords has found before "--"; -1 without "--"
 
-	aliases map[string]string // other name → flag
+	aliases   map[string]string // other name → flag
+	inherited []string          // the flags that came from another set
 }
 
 // New returns an empty set, which prints nothing by itself.
@@ -144,12 +145,16 @@ func (f *Set) Inherit(other *Set) {
 	other.VisitAll(func(fl *flag.Flag) {
 		if f.Lookup(fl.Name) == nil {
 			f.Var(fl.Value, fl.Name, fl.Usage)
+			f.inherited = append(f.inherited, fl.Name)
 			f.aliases[fl.Name] = other.aliases[fl.Name]
 			// Var takes the current value for the default, so the help would print a password.
 			f.Lookup(fl.Name).DefValue = fl.DefValue
 		}
 	})
 }
+
+// Inherited reports whether a flag came from another set.
+func (f *Set) Inherited(name string) bool { return slices.Contains(f.inherited, name) }
 
 // Name returns the name of the flag in a word such as --ttl=5.
 func Name(word string) string {

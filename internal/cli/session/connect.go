@@ -60,7 +60,7 @@ func (s *Session) NewClient() (*client.Client, error) {
 func (s *Session) clientOf(endpoints []string) (*client.Client, error) {
 	cfg := client.Config{Endpoints: endpoints, Timeout: s.Timeout}
 	var err error
-	if cfg.Username, cfg.Password, err = s.credentials(); err != nil {
+	if cfg.Username, cfg.Password, err = s.Credentials(); err != nil {
 		return nil, err
 	}
 	if cfg.TLS, err = s.tlsFor(endpoints); err != nil {

@@ -38,9 +38,9 @@ func GlobalFlags() *flags.Set { return New(&console.Console{}, nil).DefineFlags(
 // are stored in the session, and are reset to their defaults.
 func (s *Session) DefineFlags() *flags.Set {
 	f := flags.New("")
-	f.StringVar(&s.endpoints, "endpoints", "", "`URLs` of members, separated by commas. Default: this machine.")
-	f.StringVar(&s.endpoint, "endpoint", "", "Older name of --endpoints.")
-	f.StringVar(&s.peers, "peers", "", "Oldest name of --endpoints.")
+	f.StringVar(&s.endpoints, "endpoints", "", "`URLs` of members, separated by commas. Older names: --endpoint, --peers, -C. Default: this machine.")
+	f.StringVar(&s.endpoint, "endpoint", "", "")
+	f.StringVar(&s.peers, "peers", "", "")
 	f.Alias("peers", "C")
 	f.StringVar(&s.discoverySRV, "discovery-srv", "", "DNS `domain` whose SRV records name the members.")
 	f.Alias("discovery-srv", "D")

@@ -19,7 +19,7 @@ type localSearch struct {
 func (s *Session) localMember() *enroll.Local {
 	s.local.once.Do(func() {
 		var passedOver string
-		s.local.member, passedOver = FindLocal(s.hasGlobalFlag)
+		s.local.member, passedOver = FindLocal(s.HasGlobalFlag)
 		if passedOver != "" && !s.Etcdctl {
 			fmt.Fprintf(s.Err, "note: this command goes to the default address. "+
 				"For the member at %s, run eval \"$(pando env)\" first\n", passedOver)
@@ -33,12 +33,13 @@ func (s *Session) LocalMemberHasStarted() bool {
 	if s.local.member != nil {
 		return false
 	}
-	s.local.member, _ = FindLocal(s.hasGlobalFlag)
+	s.local.member, _ = FindLocal(s.HasGlobalFlag)
 	return s.local.member != nil
 }
 
-// hasGlobalFlag ignores a command's own flags: `history --user` names nobody to log in as.
-func (s *Session) hasGlobalFlag(flag string) bool {
+// HasGlobalFlag reports whether the line has a global flag. It ignores a command's own flags:
+// `history --user` names nobody to log in as.
+func (s *Session) HasGlobalFlag(flag string) bool {
 	global := GlobalFlags()
 	return global.Lookup(flag) != nil && (s.Given[flag] || s.Given[global.Short[flag]])
 }

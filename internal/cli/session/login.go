@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// checkLogin refuses the flags of a login that credentials would not use.
+// checkLogin refuses the flags of a login that Credentials would not use.
 func (s *Session) checkLogin() error {
 	if s.passwordFile == "" {
 		return nil
@@ -24,8 +24,8 @@ func (s *Session) hasLogin() bool {
 	return cmp.Or(s.username, s.Variable("USERNAME"), s.userOfV3()) != ""
 }
 
-// credentials are those of --username, or of USERNAME in the environment. Without a password there one is asked for.
-func (s *Session) credentials() (name, password string, err error) {
+// Credentials are those of --username, or of USERNAME in the environment. Without a password there one is asked for.
+func (s *Session) Credentials() (name, password string, err error) {
 	if s.userOfV3() != "" {
 		return s.credentialsOfV3()
 	}

@@ -82,11 +82,10 @@ func writers(t *testing.T) (all []command) {
 		}
 		line := cmp.Or(correctLines[name], strings.NewReplacer("[", "", "]", "").Replace(words))
 		c := command{name: name, pattern: strings.Fields(line), flags: [][]string{nil}}
-		help, _, _ := strings.Cut(server.Pando(t, strings.Fields(name+" --help")...), "Flags of every command")
+		help, common, _ := strings.Cut(server.Pando(t, strings.Fields(name+" --help")...), "Common flags")
+		c.v3 = slices.Contains(strings.Fields(common), "--v3")
 		for _, entry := range helpEntry.FindAllStringSubmatch(help, -1) {
 			switch flag, value := entry[1], entry[2]; {
-			case flag == "--v3":
-				c.v3 = true
 			case flag == "--force", flag == "--listen", slices.Contains(c.pattern, flag): // --listen never ends
 			case value == "":
 				c.flags = append(c.flags, []string{flag})

@@ -1,19 +1,21 @@
-package cli
+package clientcmd
 
 import (
+	"bufio"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"pando/internal/cli/clientcmd"
+	"pando/internal/cli/console"
+	"pando/internal/cli/session"
 )
 
 // TestShortHelp: `pando help` fits two screens, and `pando help flags` explains each of its flags.
 func TestShortHelp(t *testing.T) {
 	printed := func(args ...string) string {
 		var out strings.Builder
-		if code := help(&program{out: &out, errOut: &out}, args); code != 0 {
+		s := session.New(&console.Console{Out: bufio.NewWriter(&out), Err: &out}, nil)
+		if code := run(t.Context(), s, append([]string{"help"}, args...)); code != 0 {
 			t.Fatalf("help %v: status %d: %s", args, code, &out)
 		}
 		return out.String()
@@ -42,35 +44,30 @@ func TestShortHelp(t *testing.T) {
 // that walk it.
 func TestEachCommandHasATask(t *testing.T) {
 	var list strings.Builder
-	clientcmd.ListTasks(&list, allCommands)
-	var words []string
-	allCommands(func(name, _, _ string) {
-		words = append(words, strings.Fields(name)[0])
-		if n := strings.Count(list.String(), "\n  "+name+" "); n != 1 {
-			t.Errorf("%s is listed %d times", name, n)
-		}
-	})
-	for _, word := range clientcmd.TaskWords() {
-		if !slices.Contains(words, word) {
-			t.Errorf("TaskWords names %s, which is no command", word)
+	all := commands().listed()
+	all.listTasks(&list)
+	for _, c := range all {
+		if n := strings.Count(list.String(), "\n  "+c.name+"  "); n != 1 {
+			t.Errorf("%s is listed %d times", c.name, n)
 		}
 	}
-	for _, c := range commands() {
-		if !slices.Contains(clientcmd.TaskWords(), c.name) {
-			t.Errorf("TaskWords does not name %s, so no shell completes it", c.name)
+	for _, task := range allTasks {
+		for word := range strings.FieldsSeq(task.words) {
+			if !all.begins(word) {
+				t.Errorf("a task names %s, which is no command", word)
+			}
 		}
 	}
 }
 
 func TestANewCommandIsListedWithItsNeighbour(t *testing.T) {
-	table := func(show func(name, args, about string)) {
-		for _, name := range []string{"lock", "barrier wait", "barrier open", "get"} {
-			show(name, "", "")
-		}
+	var all table
+	for _, name := range []string{"lock", "barrier wait", "barrier open", "get"} {
+		all = append(all, &command{name: name, about: " "})
 	}
 	var help strings.Builder
-	clientcmd.SummarizeTasks(&help, table)
-	clientcmd.ListTasks(&help, table)
+	all.summarizeTasks(&help)
+	all.listTasks(&help)
 	for _, want := range []string{`exec-watch, barrier\n`, `programs:\s+lock\s+barrier wait\s+barrier open\s+Run`} {
 		if !regexp.MustCompile(want).MatchString(help.String()) {
 			t.Errorf("no %q in:\n%s", want, &help)

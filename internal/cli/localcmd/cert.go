@@ -1,6 +1,7 @@
-package cli
+package localcmd
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/x509"
@@ -14,27 +15,27 @@ import (
 	"unicode/utf8"
 
 	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/flags"
+	"pando/internal/cli/session"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/fsys"
 	"pando/internal/security/auth"
 	"pando/internal/security/ca"
 )
 
-const certHelp = `Usage: pando cert NAME --out DIR [--allow PREFIX]... [--allow-read PREFIX]...
-       pando cert list
-       pando cert revoke NAME
+// CertHelp explains `pando cert`.
+const CertHelp = `Writes ca.crt, NAME.crt and NAME.key into the directory --out, and makes NAME a
+user of both APIs who may use the keys with the given prefixes. The name root
+may do everything. Run it on any member of a cluster that began with --init.
 
-Writes ca.crt, NAME.crt and NAME.key for a program, and makes NAME a user of both APIs who may use
-the keys with those prefixes. Run it on any member of a cluster that began with --init.
-With --out - it prints the three instead, and that one PEM file can stand for each of them.
+Run it again for a new certificate. Earlier certificates stay valid, and the
+rights stay as they are, unless --allow or --allow-read replaces all rights of
+the role cert-NAME.`
 
-Run it again for a new certificate. Earlier certificates stay valid, and the rights stay as they are.
-With --allow or --allow-read, the given prefixes replace all rights of the role cert-NAME.
-
-revoke ends all certificates of the name, and the tokens and certificates that were made with them,
-and removes the user. The name root gives a certificate that may do everything.
-
-`
+// CertRevokeHelp explains `pando cert revoke`.
+const CertRevokeHelp = `Ends all certificates of the name, and the tokens and certificates that were
+made with them, and removes the user.`
 
 // certRequest is `pando cert NAME`.
 type certRequest struct {
@@ -45,27 +46,29 @@ type certRequest struct {
 	newKey    func() (crypto.Signer, error)
 }
 
-// runCert is `pando cert`.
-func runCert(p *program, args []string) int {
-	c := newOnMember(p, "cert", certHelp)
-	r := certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour), newKey: ca.NewKey}
-	c.StringVar(&r.out, "out", "", "`Directory` for the files, created if missing; - prints them.")
-	c.Func("key-type", "`Type` of the key: ecdsa, or rsa for old clients. Default: ecdsa.", r.setKeyType)
-	c.Repeatable("allow", "`Prefix` of the keys to read and write, such as /service/. May be repeated.", r.allow.add)
-	c.Repeatable("allow-read", "`Prefix` of the keys to read only. May be repeated.", r.allowRead.add)
-	c.Var(&r.ttl, "ttl", "`Time` after which the certificate expires.")
-	return c.run(args, func(words []string) error {
-		switch issues := slices.ContainsFunc([]string{"out", "allow", "allow-read", "ttl", "key-type"}, c.Has); {
-		case len(words) == 1 && r.out != "":
-			return c.withMember(func(m *enroll.Local) error { return r.issue(p, m, words[0]) })
-		case len(words) == 1 && !issues && slices.Contains(listWords, words[0]):
-			return c.withMember(func(m *enroll.Local) error { return listHolders(p, m) })
-		case len(words) == 2 && !issues && slices.Contains(revokeWords, words[0]):
-			return c.withMember(func(m *enroll.Local) error { return revokeHolder(p, m, words[1]) })
+// Cert is `pando cert`.
+func Cert(f *flags.Set) session.Action {
+	r := &certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour), newKey: ca.NewKey}
+	f.StringVar(&r.out, "out", "", "`Directory` for the files, created if missing. - prints one PEM file that can stand for each.")
+	f.Func("key-type", "`Type` of the key: ecdsa, or rsa for old clients. Default: ecdsa.", r.setKeyType)
+	f.Repeatable("allow", "`Prefix` of the keys to read and write, such as /service/. May be repeated.", r.allow.add)
+	f.Repeatable("allow-read", "`Prefix` of the keys to read only. May be repeated.", r.allowRead.add)
+	f.Var(&r.ttl, "ttl", "`Time` after which the certificate expires.")
+	issue := onMember(f, r.issue, "NAME")
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if r.out == "" {
+			return exit.BadLine(errors.New("usage: pando cert NAME --out DIR [--allow PREFIX]..., " +
+				"pando cert list, or pando cert revoke NAME"))
 		}
-		return fmt.Errorf("%w: pando cert NAME --out DIR [--allow PREFIX]..., pando cert list, or pando cert revoke NAME", errUsage)
-	})
+		return issue(ctx, s, words)
+	}
 }
+
+// CertList is `pando cert list`.
+func CertList(f *flags.Set) session.Action { return onMember(f, listHolders) }
+
+// CertRevoke is `pando cert revoke`.
+func CertRevoke(f *flags.Set) session.Action { return onMember(f, revokeHolder, "NAME") }
 
 func (r *certRequest) setKeyType(text string) error {
 	switch strings.ToLower(text) {
@@ -98,7 +101,8 @@ func (p *prefixes) add(text string) error {
 
 // issue makes the key here, so that it never travels. The directory is checked first: a failure
 // there should leave no user behind.
-func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
+func (r *certRequest) issue(ctx context.Context, s *session.Session, m *enroll.Local, words []string) error {
+	name := words[0]
 	if err := enroll.CheckName(name); err != nil {
 		return err
 	}
@@ -114,7 +118,7 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 		return err
 	}
 	asked := enroll.CertificateRequest{PublicKey: public, Allow: r.allow, AllowRead: r.allowRead, TTL: enroll.Seconds(r.ttl.duration())}
-	c, err := change(func(ctx context.Context) (enroll.Certificate, error) { return m.Issue(ctx, name, asked) })
+	c, err := change(ctx, func(ctx context.Context) (enroll.Certificate, error) { return m.Issue(ctx, name, asked) })
 	if err != nil {
 		return err
 	}
@@ -124,19 +128,19 @@ func (r *certRequest) issue(p *program, m *enroll.Local, name string) error {
 				"Upgrade the member, and repeat the command", name, abilities(c.Holder))
 		}
 	}
-	if err := r.deliver(p, c, ca.EncodeKey(key)); err != nil {
+	if err := cmp.Or(r.deliver(s, c, ca.EncodeKey(key)), s.Flush()); err != nil {
 		return err
 	}
 	for _, prefix := range slices.Concat(r.allow, r.allowRead) {
 		if strings.HasPrefix(prefix, "/") && !strings.HasSuffix(prefix, "/") {
-			fmt.Fprintf(p.errOut, "note: the prefix %[1]s also covers %[1]s2; %[1]s/ would be the directory alone\n", prefix)
+			fmt.Fprintf(s.Err, "note: the prefix %[1]s also covers %[1]s2; %[1]s/ would be the directory alone\n", prefix)
 		}
 	}
 	return nil
 }
 
 // deliver prints the files, or writes them durably.
-func (r *certRequest) deliver(p *program, c enroll.Certificate, key []byte) error {
+func (r *certRequest) deliver(s *session.Session, c enroll.Certificate, key []byte) error {
 	report := console.Object{"name": c.Name, "allow": console.JSONList(c.Allow), "expires": c.Expires}
 	if c.AllowRead != nil {
 		report["allowRead"] = c.AllowRead
@@ -147,9 +151,10 @@ func (r *certRequest) deliver(p *program, c enroll.Certificate, key []byte) erro
 	about := fmt.Sprintf("%s %s; the certificate expires %s", c.Name, abilities(c.Holder), c.Expires.Format(time.RFC3339))
 	if r.out == "-" {
 		report["ca"], report["cert"], report["key"] = c.CA, c.Certificate, string(key)
-		return p.format.Print(p.out, report, func() error { // the holder's certificate has to be the first
-			_, err := fmt.Fprintf(p.out, "# %[1]s.crt\n%[2]s# ca.crt\n%[3]s# %[1]s.key\n%[4]s", c.Name, c.Certificate, c.CA, key)
-			fmt.Fprintln(p.errOut, about)
+		return s.Format.Print(s.Out, report, func() error { // the holder's certificate has to be the first
+			fmt.Fprintf(s.Out, "# %[1]s.crt\n%[2]s# ca.crt\n%[3]s# %[1]s.key\n%[4]s", c.Name, c.Certificate, c.CA, key)
+			err := s.Flush()
+			fmt.Fprintln(s.Err, about)
 			return err
 		})
 	}
@@ -164,7 +169,7 @@ func (r *certRequest) deliver(p *program, c enroll.Certificate, key []byte) erro
 		return err
 	}
 	report["caFile"], report["certFile"], report["keyFile"] = caFile, certFile, keyFile
-	return p.format.Println(p.out, report, fmt.Sprintf("wrote %s, %s and %s\n%s", caFile, certFile, keyFile, about))
+	return s.ShowLine(report, fmt.Sprintf("wrote %s, %s and %s\n%s", caFile, certFile, keyFile, about))
 }
 
 func (r *certRequest) prepareDir() error {
@@ -221,13 +226,13 @@ func rights(h enroll.Holder) string {
 	return strings.Join(all, ", ")
 }
 
-func listHolders(p *program, m *enroll.Local) error {
-	all, err := m.Holders(context.Background())
+func listHolders(ctx context.Context, s *session.Session, m *enroll.Local, _ []string) error {
+	all, err := m.Holders(ctx)
 	if err != nil {
 		return err
 	}
-	return p.format.Print(p.out, console.JSONList(all), func() error {
-		table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
+	return s.Format.Print(s.Out, console.JSONList(all), func() error {
+		table := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', 0)
 		for _, h := range all {
 			state := "expires " + h.Expires.Format(time.RFC3339)
 			if h.Ended {
@@ -239,11 +244,12 @@ func listHolders(p *program, m *enroll.Local) error {
 	})
 }
 
-func revokeHolder(p *program, m *enroll.Local, name string) error {
+func revokeHolder(ctx context.Context, s *session.Session, m *enroll.Local, words []string) error {
+	name := words[0]
 	if err := enroll.CheckName(name); err != nil {
 		return err
 	}
-	h, err := change(func(ctx context.Context) (enroll.Revocation, error) { return m.RevokeHolder(ctx, name) })
+	h, err := change(ctx, func(ctx context.Context) (enroll.Revocation, error) { return m.RevokeHolder(ctx, name) })
 	if err != nil {
 		return err
 	}
@@ -259,13 +265,13 @@ func revokeHolder(p *program, m *enroll.Local, name string) error {
 	for _, other := range h.EndedHolders {
 		text += "\nrevoked the certificates of " + other + ", because one was made with them; the user stays"
 	}
-	err = p.format.Println(p.out, h, text)
+	err = cmp.Or(s.ShowLine(h, text), s.Flush())
 	if len(h.Unchecked) > 0 {
-		fmt.Fprintf(p.errOut, "note: these stay valid, and Pando 1.1.0 has not recorded who made them. "+
+		fmt.Fprintf(s.Err, "note: these stay valid, and Pando 1.1.0 has not recorded who made them. "+
 			"Check them if %s had root's rights: %s\n", name, strings.Join(h.Unchecked, ", "))
 	}
 	if name == auth.RootName || len(h.EndedTokens)+len(h.EndedHolders) > 0 {
-		fmt.Fprintln(p.errOut, "note: if a certificate was stolen, check the changes of users, roles and members in `pando history`. "+
+		fmt.Fprintln(s.Err, "note: if a certificate was stolen, check the changes of users, roles and members in `pando history`. "+
 			"A machine that has joined has the CA's key, and only a new CA locks it out")
 	}
 	return err

@@ -1,6 +1,6 @@
 //go:build long
 
-package cli
+package localcmd
 
 import (
 	"fmt"

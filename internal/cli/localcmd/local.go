@@ -1,4 +1,4 @@
-package cli
+package localcmd
 
 import (
 	"bufio"
@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"log"
@@ -14,7 +13,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -25,76 +23,42 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/config/flaghelp"
 	"pando/internal/cli/flags"
+	"pando/internal/cli/session"
 	"pando/internal/host/syscalls"
 	"pando/internal/network/endpoint"
 	"pando/internal/wait"
 )
 
-// localUsage is what `pando local --help` says.
-const localUsage = `Usage: pando local [flags] [-- flags of the members]
-
-Runs a cluster on this machine, each member a process of its own, until Ctrl-C.
-The data stays in the directory and is used again by the next start. Members log warnings only; for more, put
--- --log-level info after the other flags.
-
-`
+// LocalHelp explains `pando local`.
+const LocalHelp = `Each member is a process of its own, and runs until Ctrl-C. The data stays in
+the directory, and is used again by the next start. Members log only warnings.`
 
 // localCluster is `pando local`: the cluster that everybody tries first.
 type localCluster struct {
 	dir            string
 	clients, peers []string // host:port of each member
 	extra          []string // flags that every member gets
-	out            io.Writer
 }
 
-// runLocal is the sub-command. It returns the exit code.
-func runLocal(p *program, args []string) int {
-	c := localCluster{out: p.out}
-	f := flags.New("pando local")
+// Local is `pando local`.
+func Local(f *flags.Set) session.Action {
 	dir := f.String("dir", "local.pando", "`Directory` for the members' data.")
 	clients := f.String("clients", "127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379", "Client `addresses`, one for each member.")
 	peers := f.String("peers", "127.0.0.1:2380,127.0.0.1:22380,127.0.0.1:32380", "Peer `addresses`, one for each member.")
-	extra, err := parseLocal(f, args)
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-		fmt.Fprint(p.out, localUsage, flaghelp.Entries(f.FlagSet))
-		return 0
-	case err != nil:
-		return p.fail("local", badFlag, err)
+	return func(ctx context.Context, _ *session.Session, memberFlags []string) error {
+		c := localCluster{dir: *dir, extra: memberFlags}
+		var clientsErr, peersErr error
+		c.clients, clientsErr = addresses("--clients", *clients)
+		c.peers, peersErr = addresses("--peers", *peers)
+		if err := errors.Join(clientsErr, peersErr); err != nil {
+			return err
+		}
+		if len(c.clients) != len(c.peers) {
+			return fmt.Errorf("%d client addresses but %d peer addresses", len(c.clients), len(c.peers))
+		}
+		return c.run(ctx)
 	}
-	c.dir, c.extra = *dir, extra
-	var clientsErr, peersErr error
-	c.clients, clientsErr = addresses("--clients", *clients)
-	c.peers, peersErr = addresses("--peers", *peers)
-	err = errors.Join(clientsErr, peersErr)
-	if err == nil && len(c.clients) != len(c.peers) {
-		err = fmt.Errorf("%d client addresses but %d peer addresses", len(c.clients), len(c.peers))
-	}
-	if err != nil {
-		fmt.Fprintln(p.errOut, "pando local:", err)
-		return 1
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
-	defer stop()
-	if err := c.run(ctx); err != nil {
-		fmt.Fprintln(p.errOut, "pando local:", err)
-		return 1
-	}
-	return 0
-}
-
-// parseLocal reads the command's own flags, and returns the flags of the members.
-func parseLocal(f *flags.Set, args []string) ([]string, error) {
-	extra, err := f.ParseWords(args, 0)
-	if err != nil {
-		return nil, err
-	}
-	if len(extra) > 0 && f.Dashes != 0 {
-		return nil, errors.New("it takes no arguments, and the flags of the members follow --")
-	}
-	return extra, f.Check()
 }
 
 // addresses reads a list of host:port. URLs are understood, because every other flag takes those.
@@ -131,7 +95,7 @@ func (c *localCluster) run(ctx context.Context) error {
 	defer cancel()
 	ended := make([]error, len(c.clients))
 	var split error
-	out := log.New(c.out, "", 0) // keeps the members' lines apart
+	out := log.New(os.Stdout, "", 0) // keeps the members' lines apart, and has no buffer
 	var members sync.WaitGroup
 	for i := range c.clients {
 		members.Go(func() {

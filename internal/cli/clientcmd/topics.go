@@ -1,15 +1,18 @@
-package cli
+package clientcmd
 
 import (
+	"context"
+	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"io"
 
-	"pando/internal/cli/clientcmd"
+	"pando/config"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/session"
 )
 
-// commonFlags follows the commands in `pando help`. Both fit two screens of 24 lines by 80 columns.
-const commonFlags = `One server:
+// usualServerFlags follows the commands in `pando help`. Both fit two screens of 24 lines by 80 columns.
+const usualServerFlags = `One server:
   --data-dir DIR                 where the data is (NAME.etcd)
   --name NAME                    this member's name
   --listen-client-urls URLS      where clients connect (localhost:2379, :4001)
@@ -39,46 +42,45 @@ A flag can also be a variable: --data-dir is PANDO_DATA_DIR or ETCD_DATA_DIR.
 'pando help flags' lists every flag, as 'pando --help' does.
 `
 
-// help explains the command that is named, or lists the commands and the common flags.
-func help(p *program, args []string) int {
-	switch {
-	case len(args) == 0:
-		p.usage()
-		fmt.Fprint(p.out, commonFlags)
-		return 0
-	case strings.HasPrefix(args[0], "-"), slices.Contains([]string{"flags", "settings", "all"}, args[0]):
-		return serve(p, []string{"--help"})
-	case clientcmd.Wants(args):
-		return clientcmd.Main(p.name, append(args, "--help"))
-	case args[0] == "commands", args[0] == "client":
-		clientcmd.ListTasks(p.out, allCommands)
-		return 0
+// help is `pando help` without the name of a command, which run has dealt with.
+func help(_ context.Context, s *session.Session, words []string) error {
+	if len(words) == 0 {
+		Usage(s.Out)
+		fmt.Fprint(s.Out, usualServerFlags)
+		return nil
 	}
-	c := find(args[0])
-	switch {
-	case c == nil:
-		return p.unknownCommand(args[0])
-	case c.name == "help":
-		return help(p, nil)
+	switch words[0] {
+	case "commands", "client":
+		commands().listTasks(s.Out)
+	case "common":
+		fmt.Fprintln(s.Out, "These flags may stand before or after a command. Its help says which it takes.")
+		_, common := offeredFlags(nil)
+		listFlags(s.Out, "Common flags", common)
+	case "flags", "settings", "all":
+		explainServer(s.Out)
+	default:
+		refuseUnknown(s.Console, words[0])
+		return &exit.Error{Status: exit.StatusUsage}
 	}
-	return c.call(p, []string{"--help"})
+	return nil
 }
 
-// allCommands is clientcmd.Commands with the commands of this package.
-func allCommands(show func(name, args, about string)) {
-	clientcmd.Commands(show)
-	for _, c := range commands() {
-		show(c.name, "", c.summary)
+// explainServer prints what `pando --help` prints.
+func explainServer(to io.Writer) {
+	Usage(to)
+	_, err := config.Parse([]string{"--help"})
+	if answer, ok := errors.AsType[*config.ExitError](err); ok {
+		fmt.Fprint(to, answer.Stdout)
 	}
 }
 
-// usage names all commands.
-func (p *program) usage() {
-	fmt.Fprint(p.out, `usage: pando [flags]             start a server
+// Usage says how the program is called, and names all commands.
+func Usage(to io.Writer) {
+	fmt.Fprint(to, `usage: pando [flags]             start a server
        pando COMMAND [flags]     such as: pando set /greeting hello
 
 Commands:
 `)
-	clientcmd.SummarizeTasks(p.out, allCommands)
-	fmt.Fprint(p.out, "\n'pando help commands' says what each does; 'pando help COMMAND' explains one.\n\n")
+	commands().summarizeTasks(to)
+	fmt.Fprint(to, "\n'pando help commands' says what each does; 'pando help COMMAND' explains one.\n\n")
 }
