@@ -2,7 +2,9 @@ package formats
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"math"
 	"net/http"
 	"os"
@@ -41,6 +43,7 @@ func opensWhole(t *testing.T, dir string) {
 	}
 	for part, check := range map[string]func(*testing.T, string, shown){
 		plainDir: startsOnDirectory, managedDir: keepsItsCA, backupFile: restoresFile, bucketDir: restoresBucket,
+		guardedDir: staysGuarded,
 	} {
 		path := filepath.Join(dir, part)
 		if _, err := os.Stat(path); err == nil {
@@ -128,5 +131,22 @@ func keepsItsCA(t *testing.T, dir string, _ shown) {
 	}
 	if !bytes.Equal(must.Read(t, file), ca) {
 		t.Error("the start has replaced the CA")
+	}
+	holder := filepath.Join(dir, "..", holderDir)
+	if _, err := os.Stat(holder); err == nil {
+		keepsItsHolder(t, m, holder)
+	}
+}
+
+// keepsItsHolder checks that a recorded certificate still has its rights in both APIs, and no others.
+func keepsItsHolder(t *testing.T, m *managed.Member, dir string) {
+	holder := managed.HTTP(t, managed.TLS(t, dir, "app"))
+	for key, allowed := range map[string]bool{"/app/k": true, "/k": false} {
+		_, inV2 := server.FetchOK(holder, http.MethodPut, m.Endpoint+"/v2/keys"+key+"?value=1", "")
+		put := fmt.Sprintf(`{"key":%q}`, base64.StdEncoding.EncodeToString([]byte(key)))
+		_, inV3 := server.FetchOK(holder, http.MethodPost, m.Endpoint+"/v3/kv/put", put)
+		if (inV2 == nil) != allowed || (inV3 == nil) != allowed {
+			t.Errorf("the holder writes %s: %v in v2, and %v in v3; want allowed: %t", key, inV2, inV3, allowed)
+		}
 	}
 }

@@ -51,7 +51,10 @@ func TestRecord(t *testing.T) {
 	must.Succeed(t, os.Mkdir(dir, 0o700))
 	recordPlain(t, r, binary, dir)
 	if r.atLeast("1.1.0") {
-		recordManaged(t, binary, dir)
+		recordManaged(t, r, binary, dir)
+	}
+	if r.atLeast("1.13.0") {
+		recordGuarded(t, binary, dir)
 	}
 	if *toRecord != "" {
 		archive := filepath.Join("../../harness/fixtures", fixtures.OfPando(*toRecord))
@@ -185,10 +188,15 @@ func show(t *testing.T, r release, s *server.Server, last uint64) shown {
 	return all
 }
 
-func recordManaged(t *testing.T, binary, dir string) {
+func recordManaged(t *testing.T, r release, binary, dir string) {
 	m := managed.Launch(t, server.Options{Binary: binary, Dir: filepath.Join(dir, managedDir),
 		Name: "m1", Bootstrap: []string{"--init"}})
 	m.Await(t)
 	m.Pando(t, "set", "/k", "behind the CA")
+	if r.atLeast("1.13.0") {
+		issue := m.Command(t, "cert", "app", "--allow", "/app/", "--ttl", "3600d", "--out", filepath.Join(dir, holderDir))
+		issue.Path = binary
+		must.Succeed(t, issue.Run())
+	}
 	must.Succeed(t, m.Stop())
 }

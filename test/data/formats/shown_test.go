@@ -18,6 +18,8 @@ import (
 const (
 	plainDir   = "data"    // a killed server's directory, with a snapshot and a later log
 	managedDir = "managed" // the directory of a server with --init
+	holderDir  = "holder"  // the certificate that the server with --init has issued to "app"
+	guardedDir = "guarded" // the directories "member" and "proxy" of a cluster with only CA files
 	backupFile = "backup.snap"
 	bucketDir  = "bucket"
 	bucketKey  = "backup.key"
