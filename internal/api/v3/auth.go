@@ -75,9 +75,13 @@ func (a *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChang
 	return change[*pb.AuthUserChangePasswordResponse](ctx, a, &pb.InternalRaftRequest{AuthUserChangePassword: r})
 }
 
-// UserDelete removes a user.
-func (a *authServer) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (*pb.AuthUserDeleteResponse, error) {
-	return change[*pb.AuthUserDeleteResponse](ctx, a, &pb.InternalRaftRequest{AuthUserDelete: r})
+// UserDelete removes a user, and the certificates that the cluster has issued for it.
+func (a *authServer) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (done *pb.AuthUserDeleteResponse, err error) {
+	err = a.options.Dismiss.Run(ctx, r.Name, func(ctx context.Context) (err error) {
+		done, err = change[*pb.AuthUserDeleteResponse](ctx, a, &pb.InternalRaftRequest{AuthUserDelete: r})
+		return err
+	})
+	return done, asStatus(err)
 }
 
 // UserGrantRole gives a user a role.

@@ -15,6 +15,7 @@ import (
 	"pando/internal/monitoring/audit"
 	"pando/internal/monitoring/tracing"
 	"pando/internal/security/access"
+	"pando/internal/security/auth"
 	"pando/internal/security/budget"
 	"pando/internal/security/traffic"
 )
@@ -54,6 +55,8 @@ type Options struct {
 	Comparison Comparison // nil: members are not compared
 	// Guard decides who may do what.
 	Guard *access.Guard
+	// Dismiss surrounds each deletion of a user that a client asks for.
+	Dismiss auth.Dismissal
 
 	// Budget bounds what clients hold, together with those of the v2 API.
 	Budget *budget.Budget

@@ -40,8 +40,16 @@ func (o OwnUsers) HasUser(name string) bool {
 	return err == nil
 }
 
-// GrantRole makes the user and the role where they are missing. A new user cannot log in with a
-// password until it is given one.
+// AddUser makes a user if it is missing. A new user cannot log in with a password until it is given one.
+func (o OwnUsers) AddUser(ctx context.Context, name string) error {
+	if o.HasUser(name) {
+		return nil
+	}
+	add := &pb.AuthUserAddRequest{Name: name, Password: rand.Text(), HashedPassword: noHash}
+	return o.change(ctx, &pb.InternalRaftRequest{AuthUserAdd: add}, auth.ErrUserAlreadyExist)
+}
+
+// GrantRole makes the user and the role where they are missing.
 func (o OwnUsers) GrantRole(ctx context.Context, user, role string) error {
 	if _, missing := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role}); missing != nil {
 		add := &pb.AuthRoleAddRequest{Name: role}
@@ -49,13 +57,10 @@ func (o OwnUsers) GrantRole(ctx context.Context, user, role string) error {
 			return err
 		}
 	}
-	has, missing := o.proposer.db.Auth().UserGet(&pb.AuthUserGetRequest{Name: user})
-	if missing != nil {
-		add := &pb.AuthUserAddRequest{Name: user, Password: rand.Text(), HashedPassword: noHash}
-		if err := o.change(ctx, &pb.InternalRaftRequest{AuthUserAdd: add}, auth.ErrUserAlreadyExist); err != nil {
-			return err
-		}
+	if err := o.AddUser(ctx, user); err != nil {
+		return err
 	}
+	has, _ := o.proposer.db.Auth().UserGet(&pb.AuthUserGetRequest{Name: user}) // without the user, the grant fails
 	if slices.Contains(has.GetRoles(), role) {
 		return nil
 	}

@@ -147,8 +147,26 @@ func (s *Service) CanDeleteUser(name string) error {
 	return nil
 }
 
-// DeleteUser removes a user. The errors are an *Error or those of Member.
+// Dismissal calls deleteUser, which deletes a user in one API, and ends whatever must not outlive
+// that user. Only a self-managed cluster has a Dismissal.
+type Dismissal func(ctx context.Context, name string, deleteUser func(context.Context) error) error
+
+// Run calls d. If d is nil, it only deletes the user.
+func (d Dismissal) Run(ctx context.Context, name string, deleteUser func(context.Context) error) error {
+	if d == nil {
+		return deleteUser(ctx)
+	}
+	return d(ctx, name, deleteUser)
+}
+
+// DeleteUser removes a user, inside the Service's Dismissal. The errors are an *Error, or those of
+// Member and of the Dismissal.
 func (s *Service) DeleteUser(ctx context.Context, from, name string) error {
+	return s.Dismiss.Run(ctx, name, func(ctx context.Context) error { return s.DeleteOnlyUser(ctx, from, name) })
+}
+
+// DeleteOnlyUser is DeleteUser without the Dismissal.
+func (s *Service) DeleteOnlyUser(ctx context.Context, from, name string) error {
 	if err := s.CanDeleteUser(name); err != nil {
 		return err
 	}

@@ -23,6 +23,9 @@ type Member interface {
 
 // Service answers what requests may do, and changes users and roles. Its methods may be called from any goroutine.
 type Service struct {
+	// Dismiss may be set before the first request.
+	Dismiss Dismissal
+
 	member   Member
 	log      *zap.Logger
 	queues   *queues

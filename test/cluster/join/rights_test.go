@@ -31,7 +31,7 @@ func TestOnlyPrefixesChangeTheRightsOfACertificate(t *testing.T) {
 	certify(t, m, "app", "--allow", "/app/")
 	m.Pando(t, "role", "revoke", "cert-app", "--path", "/app/*", "--write")
 	m.Etcdctl(t, "role", "grant-permission", "cert-app", "write", "extra")
-	renews("v2 /app, v2 /app/* (read-only), v3 /app/*, v3 extra (write-only)")
+	renews("v2 /_locks/app, v2 /_locks/app/*, v2 /app, v2 /app/* (read-only), v3 /_locks/app/*, v3 /app/*, v3 extra (write-only)")
 	expect(t, http.StatusUnauthorized, app, http.MethodPut, keys+"/app/k", "value=1")
 	expect(t, http.StatusOK, app, http.MethodPost, put, putV3("extra"))
 

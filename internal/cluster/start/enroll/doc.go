@@ -16,8 +16,10 @@
 //	admit.go    adds a member, in the place of a silent one of the same name
 //	tokens.go   makes, lists and revokes tokens
 //	holders.go  signs the certificates of users
+//	generations.go  which of them are valid, and the revocation of all but the newest
 //	handshake.go  which certificates the ports accept
 //	revoke.go   revokes them, and what was made with them
+//	dismiss.go  ends them when their user is deleted
 //	users.go    their users and roles in both APIs
 //	routes.go   the requests of `pando token` and `pando cert`
 //	renewal.go  keeps the member's own certificates valid
@@ -33,7 +35,8 @@
 //   - that the log and the tree hold neither a token nor a private key;
 //   - that a refused token changes neither the cluster nor the joiner's directory;
 //   - that a member's ID is used with one log only, whatever crashes or is lost;
-//   - that a revoked certificate stays revoked when its name is issued again.
+//   - that a revoked certificate stays revoked when its name is issued again;
+//   - that a certificate does not outlive its user.
 //
 // Its records are ordinary keys below /0 of the v2 tree, which no client reaches and which etcd and
 // earlier releases ignore.

@@ -5,46 +5,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
-	"pando/internal/security/auth"
 	"pando/internal/security/ca"
 	"pando/internal/wait"
-	"pando/store"
-	"pando/tree"
 )
-
-// Generations knows which certificates have been revoked. The zero value is ready for any goroutine.
-type Generations struct{ last atomic.Pointer[generations] }
-
-// generations are those of the holders in one state of their table.
-type generations struct {
-	in     *tree.Node
-	byName map[string]string
-}
-
-// generationsIn reads the table once for each change, because every request asks.
-func (g *Generations) generationsIn(v *store.View) map[string]string {
-	dir := holderTable.in(v)
-	if last := g.last.Load(); last != nil && last.in == dir {
-		return last.byName
-	}
-	now := &generations{dir, map[string]string{}}
-	for name, h := range each[Holder](v, holderTable) {
-		now.byName[name] = h.Generation
-	}
-	g.last.Store(now)
-	return now.byName
-}
-
-// Vouches reports whether the certificates of a user's generation count.
-func (g *Generations) Vouches(v *store.View, name, generation string) bool {
-	if name == auth.RootName && generation == ca.OwnGeneration {
-		return true
-	}
-	return generation != "" && g.generationsIn(v)[name] == generation
-}
 
 // Revoked reports whether a client's certificate from the cluster's CA has been revoked.
 func (s *Service) Revoked(c *x509.Certificate) bool {

@@ -3,7 +3,6 @@ package enroll
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -25,7 +24,7 @@ import (
 // Holder is a user who has been given certificates.
 type Holder struct {
 	Name string `json:"name"`
-	// Generation is in each of them. A certificate with another one has been revoked.
+	// Generation is that of the newest certificate. The type generation says which others are valid.
 	Generation string    `json:"generation"`
 	Allow      []string  `json:"allow"`   // prefixes of keys
 	Expires    time.Time `json:"expires"` // of the newest certificate
@@ -42,6 +41,15 @@ type Holder struct {
 	AllowRead []string `json:"allowRead,omitempty"`
 	// TTL is the lifetime of the newest certificate, in seconds. Releases before 1.6.0 drop it.
 	TTL int64 `json:"ttl,omitempty"`
+
+	// Releases before 1.14.0 drop the next three fields.
+
+	// Oldest is the generation of the oldest valid certificate. It is empty if that is Generation.
+	Oldest string `json:"oldest,omitempty"`
+	// Distinct says that only one certificate has Generation.
+	Distinct bool `json:"distinct,omitempty"`
+	// LastExpires is the latest expiry of the valid certificates.
+	LastExpires time.Time `json:"lastExpires,omitzero"`
 
 	// Edited has the rights of the holder's role, if they differ from the prefixes. It is never stored.
 	Edited *Rights `json:"edited,omitempty"`
@@ -123,18 +131,13 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 	if err = cmp.Or(err, s.checkCaller(by)); err != nil {
 		return nil, err
 	}
-	h, index := read[Holder](v, holderTable, name)
-	if index == 0 && len(s.generationsIn(v)) >= maxHolders {
-		return nil, refuse(http.StatusConflict, "%d names have certificates, which is the limit: revoke some", maxHolders)
+	h, err := s.holderFor(v, name)
+	if err != nil {
+		return nil, err
 	}
-	if index == 0 {
-		h = Holder{Name: name, Adopted: s.hasUser(name)}
-	}
-	if index == 0 || h.Ended {
-		h.Generation, h.By, h.Ended = rand.Text(), []string{}, false
-	}
+	absent := !s.hasBothUsers(v, name)
+	h.advance(!h.Ended && s.allCount(ctx, v))
 	h.By = slices.Compact(slices.Sorted(slices.Values(append(h.callers(), by.recorded()))))
-	renewal := r.prefixes() == 0 && !h.Expires.IsZero()
 	if r.prefixes() > 0 {
 		h.Allow, h.AllowRead = without(r.Allow, nil), without(r.AllowRead, r.Allow)
 	}
@@ -144,19 +147,44 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 		return nil, refuse(http.StatusBadRequest, "cannot sign: %v", err)
 	}
 	h.Expires, h.TTL, h.Issuer = c.NotAfter, r.TTL, issuerID(a.Certificate)
-	// The record comes first: it says whose the user is, whatever fails afterwards.
-	if err := cmp.Or(s.write(ctx, v, holderTable, name, h), s.checkCaller(by)); err != nil {
-		return nil, err
-	}
-	if name != auth.RootName {
-		if err := s.grant(ctx, h, renewal); err != nil {
+	h.LastExpires = h.lastExpiry()
+	if absent {
+		// This record says whose the user is, whatever fails afterwards. It admits no certificate,
+		// so neither a removed user's certificates return, nor does endOrphans find a new one.
+		pending := h
+		pending.end()
+		if err := s.write(ctx, v, holderTable, name, pending); err != nil {
 			return nil, err
 		}
+		v = s.o.Member.View()
+	}
+	if err := s.grant(ctx, h, r.prefixes() > 0); err != nil {
+		return nil, err
+	}
+	if err := s.write(ctx, v, holderTable, name, h); err != nil {
+		return nil, err
+	}
+	if err := s.checkCaller(by); err != nil {
+		return nil, err
 	}
 	s.log.Info("issued a certificate", zap.String("user", name), zap.Strings("allow", h.Allow),
 		zap.Strings("allow-read", h.AllowRead), zap.Time("expires", h.Expires))
 	h.Edited = s.editedRights(s.o.Member.View(), h)
 	return &Certificate{h, string(ca.Encode(c)), string(ca.Encode(a.Certificate))}, nil
+}
+
+// holderFor returns the record that a new certificate for a name continues. The record has Ended
+// unless the earlier certificates stay valid.
+func (s *Service) holderFor(v *store.View, name string) (Holder, error) {
+	h, index := read[Holder](v, holderTable, name)
+	if index == 0 && len(s.generationsIn(v)) >= maxHolders {
+		return h, refuse(http.StatusConflict, "%d names have certificates, which is the limit: revoke some", maxHolders)
+	}
+	if exists := s.hasUser(name); index == 0 || !exists {
+		return Holder{Name: name, Adopted: exists, Ended: true}, nil
+	}
+	h.Ended = h.Ended || !s.hasBothUsers(v, name)
+	return h, nil
 }
 
 func issuerID(c *x509.Certificate) string { return fmt.Sprintf("%x", ca.FingerprintOf(c)) }
@@ -166,6 +194,7 @@ func (s *Service) Holders(v *store.View) []Holder {
 	all := []Holder{}
 	for _, h := range each[Holder](v, holderTable) {
 		if !h.Expires.IsZero() { // or it is being revoked
+			h.LastExpires = h.lastExpiry()
 			all = append(all, h)
 		}
 	}

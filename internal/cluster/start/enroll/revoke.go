@@ -3,13 +3,13 @@ package enroll
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"net/http"
 	"slices"
 
 	"go.uber.org/zap"
 
+	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/internal/security/ca"
 	"pando/store"
@@ -80,14 +80,14 @@ func (s *Service) revokeHolder(ctx context.Context, name string) (*Revocation, e
 	}
 	h, index := read[Holder](v, holderTable, name)
 	if index == 0 {
-		return nil, refuse(http.StatusNotFound, "%q has no certificate; `pando cert list` shows who has", name)
+		return nil, noCertificate(name)
 	}
-	// A holder who revokes its own name loses its connection at the first step.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), admitTimeout)
+	ctx, cancel := outlastCaller(ctx)
 	defer cancel()
 	if err := s.endCertificates(ctx, Holder{Name: name, Adopted: h.Adopted, By: h.By}); err != nil {
 		return nil, err
 	}
+	ctx = withoutAdmission(ctx)
 	r := &Revocation{Holder: h}
 	ended, err := s.endDependents(ctx, name)
 	if err == nil {
@@ -103,9 +103,29 @@ func (s *Service) revokeHolder(ctx context.Context, name string) (*Revocation, e
 	return r, s.remove(ctx, holderTable, name)
 }
 
+func noCertificate(name string) error {
+	return refuse(http.StatusNotFound, "%q has no certificate; `pando cert list` shows who has", name)
+}
+
+// outlastCaller returns a context for a revocation. A holder who revokes its own name loses its
+// connection at the first step.
+func outlastCaller(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), admitTimeout)
+}
+
+// withoutAdmission returns a context for the steps after the first, whose writes no longer depend on
+// the caller's rights. The history still names the caller.
+func withoutAdmission(ctx context.Context) context.Context {
+	free := &access.Context{Context: ctx}
+	if admission := access.AdmissionOf(ctx); admission != nil {
+		free.Client = admission.Client
+	}
+	return free
+}
+
 // endCertificates replaces a holder's record by h in a new generation, whoever has changed it meanwhile.
 func (s *Service) endCertificates(ctx context.Context, h Holder) error {
-	h.Generation, h.Ended = rand.Text(), true
+	h.end()
 	for {
 		err := s.write(ctx, s.o.Member.View(), holderTable, h.Name, h)
 		if err == nil {
@@ -156,7 +176,7 @@ func (s *Service) endTokens(ctx context.Context, holders []string) (ids []string
 
 // unchecked includes what has outlived its caller, because a member of 1.1.0 revoked that.
 func (s *Service) unchecked(v *store.View) (all []string) {
-	unknown := func(name string) bool { return name != onMember && s.generationsIn(v)[name] == "" }
+	unknown := func(name string) bool { return name != onMember && s.generationsIn(v)[name].series == "" }
 	for _, t := range validTokens(v) {
 		if unknown(t.By) {
 			all = append(all, "token "+t.ID)

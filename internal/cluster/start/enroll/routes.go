@@ -13,6 +13,8 @@ import (
 const (
 	tokensRoute       = "/v2/tokens"
 	certificatesRoute = "/v2/certificates"
+	// olderSuffix follows a holder's name. It is no parameter of DELETE, which an earlier release would ignore.
+	olderSuffix = "/revoke-older"
 )
 
 type tokenList struct {
@@ -32,12 +34,18 @@ type holderList struct {
 //	GET    /v2/certificates       the holders
 //	PUT    /v2/certificates/NAME  a CertificateRequest
 //	DELETE /v2/certificates/NAME
+//	POST   /v2/certificates/NAME/revoke-older
 func (s *Service) Answer(r *http.Request) (any, error) {
 	answer, err := s.route(r)
+	return answer, asRefusal(err)
+}
+
+// asRefusal turns an error of the v3 API into one for a client of HTTP.
+func asRefusal(err error) error {
 	if refused, fromV3 := status.FromError(err); fromV3 && err != nil {
-		return nil, refuse(http.StatusServiceUnavailable, "%s", refused.Message())
+		return refuse(http.StatusServiceUnavailable, "%s", refused.Message())
 	}
-	return answer, err
+	return err
 }
 
 func (s *Service) route(r *http.Request) (any, error) {
@@ -61,6 +69,8 @@ func (s *Service) route(r *http.Request) (any, error) {
 			return nil, err
 		}
 		return s.newToken(ctx, callerOf(r), asked)
+	case r.Method == http.MethodPost && strings.HasSuffix(name, olderSuffix) && !isTokens:
+		return s.revokeOlder(ctx, strings.TrimSuffix(name, olderSuffix))
 	case r.Method == http.MethodPut && name != "" && !isTokens:
 		var asked CertificateRequest
 		if err := peer.ReadRequest(r, &asked); err != nil {

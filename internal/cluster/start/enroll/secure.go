@@ -27,11 +27,13 @@ func (s *Service) Secured(v *store.View) bool {
 	return s.secured.Load()
 }
 
-// Tend is a duty of housekeeping: the leader of a new cluster calls Secure.
+// Tend is a duty of housekeeping: the leader of a new cluster calls Secure, and each member
+// calls endOrphans.
 func (s *Service) Tend(ctx context.Context) (done bool) {
 	switch m := s.o.Member; {
 	case s.Secured(m.View()):
 		s.o.Identity.CaughtUp()
+		s.swept = s.swept || s.endOrphans(ctx) == nil // after an error, the next round tries again
 	case m.Healthy() && m.Leader() == m.MemberID():
 		if err := s.Secure(ctx); err != nil && ctx.Err() == nil {
 			s.log.Warn("cannot switch authentication on, will retry; clients are refused meanwhile", zap.Error(err))

@@ -51,6 +51,7 @@ type Options struct {
 	Audit    *audit.Log // may be nil
 	V2       *auth.Service
 	V3       UsersV3
+	Peers    peer.Network
 	Logger   *zap.Logger
 }
 
@@ -60,6 +61,7 @@ type Service struct {
 	o       Options
 	log     *zap.Logger
 	secured atomic.Bool // it never ends
+	swept   bool        // endOrphans has succeeded; only Tend uses it
 	Generations
 	// changing is held while the users and roles of a holder change, which takes several entries.
 	changing sync.Mutex

@@ -13,7 +13,9 @@ import (
 // been made already is no error.
 type UsersV3 interface {
 	HasUser(name string) bool
-	// GrantRole makes the user and the role where they are missing. Nobody knows a new user's password.
+	// AddUser makes a user whose password nobody knows.
+	AddUser(ctx context.Context, name string) error
+	// GrantRole makes the user and the role where they are missing.
 	GrantRole(ctx context.Context, user, role string) error
 	// SetRights gives a role the keys with these prefixes, and no others.
 	SetRights(ctx context.Context, role string, writable, readOnly []string) error
@@ -36,24 +38,21 @@ func (s *Service) hasUser(name string) bool {
 	return missing == nil || s.o.V3.HasUser(name)
 }
 
-// grant gives a holder a user and a role in both APIs. A renewal keeps the operator's changes to
-// them, and only creates a missing user again.
-func (s *Service) grant(ctx context.Context, h Holder, renewal bool) error {
+// grant gives a holder a user in both APIs. That user gets the holder's role if it is new, or if the
+// prefixes are. So a renewal keeps the operator's changes.
+func (s *Service) grant(ctx context.Context, h Holder, newPrefixes bool) error {
 	name, role := h.Name, roleOf(h.Name)
-	if renewal && s.hasUser(name) {
-		return nil
+	if name == auth.RootName || (!newPrefixes && s.hasUser(name)) {
+		return s.completeUser(ctx, name)
 	}
 	if err := s.o.V3.GrantRole(ctx, name, role); err != nil {
 		return err
 	}
-	_, noRole := s.o.V2.Role(s.o.Member.View(), role)
-	if !renewal || noRole != nil {
-		if err := s.o.V3.SetRights(ctx, role, h.Allow, h.AllowRead); err != nil {
-			return err
-		}
-		if err := s.setRoleV2(ctx, role, h.rights().V2); err != nil {
-			return err
-		}
+	if err := s.o.V3.SetRights(ctx, role, h.writable(), h.AllowRead); err != nil {
+		return err
+	}
+	if err := s.setRoleV2(ctx, role, h.rights().V2); err != nil {
+		return err
 	}
 	switch user, missing := s.o.V2.User(s.o.Member.View(), name); {
 	case missing != nil:
@@ -65,6 +64,29 @@ func (s *Service) grant(ctx context.Context, h Holder, renewal bool) error {
 	return err
 }
 
+// completeUser creates a user without roles in the API that lacks it.
+func (s *Service) completeUser(ctx context.Context, name string) error {
+	if err := s.o.V3.AddUser(ctx, name); err != nil {
+		return err
+	}
+	if _, missing := s.o.V2.User(s.o.Member.View(), name); missing == nil {
+		return nil
+	}
+	return s.o.V2.AddCertifiedUser(ctx, itself, name)
+}
+
+// writable returns the prefixes that the holder may write, with the prefixes of their locks.
+func (h Holder) writable() []string {
+	const locks = "/_locks/"
+	all := slices.Clone(h.Allow)
+	for _, prefix := range h.Allow {
+		if own := locks + strings.TrimPrefix(prefix, "/"); !strings.HasPrefix(own, prefix) {
+			all = append(all, own)
+		}
+	}
+	return without(all, nil)
+}
+
 // Rights are the keys that a role reaches in each API.
 type Rights struct {
 	V2 auth.Patterns `json:"v2"`
@@ -73,10 +95,10 @@ type Rights struct {
 
 // rights returns the rights that the holder's prefixes stand for.
 func (h Holder) rights() Rights {
-	readable := slices.Concat(h.Allow, h.AllowRead)
+	readable := slices.Concat(h.writable(), h.AllowRead)
 	return Rights{
-		V2: auth.Patterns{Read: patternsOf(readable), Write: patternsOf(h.Allow)},
-		V3: auth.Patterns{Read: Starred(readable), Write: Starred(h.Allow)},
+		V2: auth.Patterns{Read: patternsOf(readable), Write: patternsOf(h.writable())},
+		V3: auth.Patterns{Read: Starred(readable), Write: Starred(h.writable())},
 	}
 }
 
@@ -158,17 +180,24 @@ func (s *Service) withdraw(ctx context.Context, name string, keepUser bool) erro
 		}
 	}
 	if !keepUser {
-		if err := s.o.V3.RemoveUser(ctx, name); err != nil {
-			return err
-		}
+		return s.removeUser(ctx, name)
 	}
-	switch user, missing := s.o.V2.User(v, name); {
-	case missing != nil:
-	case !keepUser:
-		return s.o.V2.DeleteUser(ctx, itself, name)
-	case slices.Contains(user.Roles, role):
+	if user, _ := s.o.V2.User(v, name); slices.Contains(user.Roles, role) {
 		_, _, err := s.o.V2.PutUser(ctx, itself, auth.User{User: name, Revoke: []string{role}})
 		return err
 	}
 	return nil
+}
+
+// removeUser deletes a user in each API that has it.
+func (s *Service) removeUser(ctx context.Context, name string) error {
+	if s.o.V3.HasUser(name) {
+		if err := s.o.V3.RemoveUser(ctx, name); err != nil {
+			return err
+		}
+	}
+	if _, missing := s.o.V2.User(s.o.Member.View(), name); missing != nil {
+		return nil
+	}
+	return s.o.V2.DeleteOnlyUser(ctx, itself, name)
 }

@@ -1,0 +1,82 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"pando/internal/security/auth"
+	"pando/store"
+)
+
+// A certificate never outlives its user. Otherwise it would keep its rights in the other API, and
+// would get the rights of the next user of that name. So each holder has a user in both APIs, and
+// the certificates end before either user does.
+
+// Dismiss is the auth.Dismissal of a self-managed cluster. If the user is a holder, Dismiss also ends
+// its certificates and its join tokens, and deletes it in the other API. Certificates that the holder
+// has issued to others stay valid. The record goes last, so a second call finishes an interrupted one.
+func (s *Service) Dismiss(ctx context.Context, name string, deleteUser func(context.Context) error) error {
+	v, err := s.current(ctx)
+	if err != nil {
+		return err
+	}
+	h, index := read[Holder](v, holderTable, name)
+	if index == 0 || name == auth.RootName {
+		return deleteUser(ctx)
+	}
+	ctx, cancel := outlastCaller(ctx)
+	defer cancel()
+	ended := Holder{Name: name, By: h.By, Adopted: true} // `cert revoke` must spare a later user of that name
+	if err := s.endCertificates(ctx, ended); err != nil {
+		return err
+	}
+	refusal := deleteUser(ctx) // under the caller's own rights, and with the API's own response
+	return cmp.Or(asRefusal(s.forget(withoutAdmission(ctx), ended)), refusal)
+}
+
+// forget removes what is left of a dismissed holder. The record stays while `cert revoke` may need it
+// to end the certificates that the holder has issued.
+func (s *Service) forget(ctx context.Context, h Holder) error {
+	if _, err := s.endTokens(ctx, []string{h.Name}); err != nil {
+		return err
+	}
+	if err := s.removeUser(ctx, h.Name); err != nil {
+		return err
+	}
+	for name, other := range each[Holder](s.o.Member.View(), holderTable) {
+		if name != h.Name && slices.Contains(other.By, h.Name) {
+			return s.endCertificates(ctx, h) // again, in case a request has renewed one meanwhile
+		}
+	}
+	return s.remove(ctx, holderTable, h.Name)
+}
+
+// endOrphans ends the certificates of each holder that lacks a user. Releases before 1.14.0 delete a
+// user without its certificates. Every member calls endOrphans as it starts, so the last member of a
+// rolling upgrade finds all orphans.
+func (s *Service) endOrphans(ctx context.Context) error {
+	v := s.o.Member.View()
+	if !s.hasBothUsers(v, auth.RootName) { // a whole API has lost its users
+		return nil
+	}
+	for name, h := range each[Holder](v, holderTable) {
+		if h.Ended || s.hasBothUsers(v, name) {
+			continue
+		}
+		h.end()
+		if err := s.write(ctx, v, holderTable, name, h); err != nil {
+			return err
+		}
+		s.log.Warn("revoked the certificates of a user that an earlier release has removed: "+
+			"`pando user remove` removes the rest, and `pando cert` issues a new certificate", zap.String("user", name))
+	}
+	return nil
+}
+
+func (s *Service) hasBothUsers(v *store.View, name string) bool {
+	_, missing := s.o.V2.User(v, name)
+	return missing == nil && s.o.V3.HasUser(name)
+}
