@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pando/httpapi/internal/wire"
+	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/internal/security/traffic"
 )
@@ -43,10 +44,12 @@ func basicAuth(header string) (user, password string, ok bool) {
 
 // certifiedName is the common name of the client's verified certificate, if the request is the
 // holder's own. A proxy shows its certificate for all of its clients, and a browser for the forms
-// that pages of any site post.
+// that pages of other sites post.
 func certifiedName(r *http.Request) string {
-	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 || wire.IsForwarded(r) ||
-		r.Method == http.MethodPost && r.Header["Origin"] != nil {
+	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 || wire.IsForwarded(r) {
+		return ""
+	}
+	if r.Method == http.MethodPost && access.FromOtherOrigin(r) {
 		return ""
 	}
 	return r.TLS.VerifiedChains[0][0].Subject.CommonName

@@ -67,7 +67,8 @@ func TestCertificatesAsLogins(t *testing.T) {
 	ann.want(401, "ann:wrong", getSelf)
 	ann.want(401, "ann:wrong", "GET /v2/keys/a")
 	ann.want(401, stranger, "GET /v2/keys/a", "X-Forwarded-For", "192.0.2.1")
-	ann.want(401, stranger, "POST /v2/keys/d value=1", "Origin", ann.Endpoint)
+	ann.want(201, stranger, "POST /v2/keys/d value=1", "Origin", ann.Endpoint)
+	ann.want(401, stranger, "POST /v2/keys/d value=1", "Origin", "https://other.example", "X-Pando-Site", "other.example")
 	ann.want(403, stranger, "POST /v2/keys/d value=1", "Origin", "https://other.example")
 
 	revoked, err := ann.open(stranger, "GET /v2/keys/a?wait=true")
