@@ -25,3 +25,13 @@ func TestAnotherSiteChangesNothing(t *testing.T) {
 		t.Error(a)
 	}
 }
+
+func TestForeignNameIsRefused(t *testing.T) {
+	t.Parallel()
+	s, c := start(t)
+	put(t, c, "/a", "value", "1")
+	walk(t, "foreignname.js", s.Endpoint)
+	if a := server.Do(t, s.Endpoint, "GET", "/v2/keys/a"); a.Node.Value != "1" {
+		t.Error(a)
+	}
+}
