@@ -3,6 +3,7 @@ declare module 'preact' {
   export function html(strings: TemplateStringsArray, ...values: unknown[]): object;
   export function render(element: object, parent: Element): void;
   export function useEffect(effect: () => void | (() => void), inputs: unknown[]): void;
+  export function useErrorBoundary(caught: (error: Error) => void): [Error | undefined, () => void];
   export function useLayoutEffect(effect: () => void | (() => void), inputs: unknown[]): void;
   export function useReducer<S>(reducer: (state: S) => S, first: S): [S, () => void];
   export function useRef<T>(first: T): Ref<T>;

@@ -314,8 +314,8 @@ interface Member {
 type Metrics = Map<string, number>;
 interface Sample { at: number; metrics: Metrics }
 
-/** What the page knows of the cluster. lost: its own member does not answer. */
-interface Cluster { now: Overview | null; looks: Sample[]; lost: boolean }
+/** What the page knows of the cluster. lost: its own member does not answer. holder is the name in the browser's certificate. */
+interface Cluster { now: Overview | null; looks: Sample[]; lost: boolean; holder?: string }
 
 /** page is the place in the manual that helps, and from the page of the member that serves it. */
 interface Problem { text: string; help: string; page: string; from?: string }
@@ -331,7 +331,7 @@ interface KeysProps {
   v3: string;
   begun(empty: boolean): void;
   signedIn(next: Session): void;
-  signOut(): void;
+  signOut?(): void; // only while a password is kept, for either API
 }
 
 /** What keys.js gives the views of a key or directory. */

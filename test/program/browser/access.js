@@ -41,7 +41,7 @@ async function arrive({ page, url, api, go }, key = '') {
 async function become(user, name) {
   await view(user, 'Keys');
   await user.page.locator('.detail > h1', { hasText: /^(All|Your) keys$/ }).waitFor();
-  await user.page.locator('header button').click();
+  await user.page.locator('#user').click();
   await user.signIn(name, 'p');
 }
 
@@ -69,7 +69,7 @@ async function findsKeys(user, { key, beyond, fresh, ...tops }) {
   }
   await entry(user, key).click();
   await user.value.click();
-  if (api === 'v2') await sees('You may read this key, but not change it.');
+  if (api === 'v2') await sees('Your roles do not let you change this key.');
   await followsKey(user, key);
   if (!beyond) return;
   await admin.put(beyond);
@@ -218,12 +218,12 @@ async function manyDirectories(user) {
 }
 
 /** @param {User} user */
-async function wrongPassword({ page, dialog, click }) {
+async function wrongPassword({ page, api, dialog, click }) {
   await click('many');
   await dialog.getByLabel('Name').fill('all');
   await dialog.getByLabel('Password').fill('wrong');
   await page.keyboard.press('Enter');
-  assert.equal(await dialog.getByRole('alert').textContent(), 'Wrong name or password.');
+  assert.equal(await dialog.getByRole('alert').textContent(), `Wrong name or password for ${api} keys.`);
 }
 
 // A guest who may read everything still may not read the share, or watch above it.

@@ -44,6 +44,17 @@ func TestAccess(t *testing.T) {
 	}
 }
 
+func TestSessionsAndRefusals(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) {
+		onlyV2InCI(t, api)
+		endpoint, control := startControlled(t, "--bcrypt-cost=4")
+		server.Put(t, endpoint, "/app/x", "value of /app/x")
+		put3(t, endpoint, 0, "/app/x", "value of /app/x")
+		enablePasswords(t, endpoint)
+		walk(t, "sessions.js", endpoint, api, control)
+	})
+}
+
 func TestRolesChangeDuringARequest(t *testing.T) {
 	t.Parallel()
 	key := t.TempDir() + "/key"

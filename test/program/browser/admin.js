@@ -11,10 +11,12 @@ async function asRoot(url, method, path, body) {
 }
 
 /**
- * @typedef {object} Admin Its patterns are those of v2, and give the right to read.
+ * @typedef {object} Admin Its patterns are those of v2, and give the right to read unless they are named write.
  * @property {(key: string) => Promise<unknown>} put
  * @property {(key: string) => Promise<unknown>} remove
- * @property {(role: string, patterns: string[]) => Promise<unknown>} addRole
+ * @property {(role: string, read: string[], write?: string[]) => Promise<unknown>} addRole
+ * @property {(role: string) => Promise<unknown>} removeRole
+ * @property {(user: string, password: string) => Promise<unknown>} setPassword
  * @property {(user: string, roles: string[]) => Promise<unknown>} addUser
  * @property {(role: string, pattern: string) => Promise<unknown>} grant
  * @property {(role: string, pattern: string) => Promise<unknown>} revoke
@@ -27,7 +29,9 @@ function adminOfV2(url) {
   return {
     put: (key) => asRoot(url, 'PUT', 'raw' + key, 'value of ' + key),
     remove: (key) => asRoot(url, 'DELETE', `keys${key}?recursive=true`),
-    addRole: (role, read) => change('roles/' + role, { role, permissions: { kv: { read } } }),
+    addRole: (role, read, write) => change('roles/' + role, { role, permissions: { kv: { read, write } } }),
+    removeRole: (role) => asRoot(url, 'DELETE', 'auth/roles/' + role),
+    setPassword: (user, password) => change('users/' + user, { user, password }),
     addUser: (user, roles) => change('users/' + user, { user, password: 'p', roles }),
     grant: (role, pattern) => change('roles/' + role, { role, grant: { kv: { read: [pattern] } } }),
     revoke: (role, pattern) => change('roles/' + role, { role, revoke: { kv: { read: [pattern] } } }),
@@ -50,10 +54,15 @@ async function adminOfV3(url) {
   return {
     put: (key) => ask('kv/put', { key: btoa(key), value: btoa('value of ' + key) }),
     remove: (key) => ask('kv/deleterange', rangeOf(key + '*')),
-    async addRole(name, patterns) {
+    async addRole(name, read, write = []) {
       await ask('auth/role/add', { name });
-      for (const pattern of patterns) await ask('auth/role/grant', { name, perm: rangeOf(pattern) });
+      for (const pattern of read) await ask('auth/role/grant', { name, perm: rangeOf(pattern) });
+      for (const pattern of write) {
+        await ask('auth/role/grant', { name, perm: { ...rangeOf(pattern), permType: read.includes(pattern) ? 'READWRITE' : 'WRITE' } });
+      }
     },
+    removeRole: (role) => ask('auth/role/delete', { role }),
+    setPassword: (name, password) => ask('auth/user/changepw', { name, password }),
     async addUser(user, roles) {
       await ask('auth/user/add', { name: user, password: 'p' });
       for (const role of roles) await ask('auth/user/grant', { user, role });

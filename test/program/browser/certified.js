@@ -1,10 +1,10 @@
-// Ann's certificate allows /app/. The argument is its directory.
+// Ann's certificate allows /app/. The arguments are its directory, and a URL of the test that revokes it.
 const assert = require('node:assert/strict');
 const path = require('node:path');
 const { journey } = require('./page.js');
 const { userOf } = require('./past.js');
 
-const [origin, dir] = process.argv.slice(2);
+const [origin, dir, revoke] = process.argv.slice(2);
 const clientCertificates = [{ origin, certPath: path.join(dir, 'ann.crt'), keyPath: path.join(dir, 'ann.key') }];
 
 journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url) => {
@@ -20,7 +20,13 @@ journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url) => {
     await dialog.waitFor();
     await page.keyboard.type('hers\n');
     await page.getByRole('treeitem', { name: 'hers' }).waitFor();
+    await click('Rename'); // which is a POST in both APIs
+    await dialog.getByLabel('New name').fill('/app/renamed');
+    await page.keyboard.press('Enter');
+    await page.getByRole('treeitem', { name: 'renamed' }).waitFor();
     await page.getByRole('link', { name: 'Access' }).click();
     await page.getByRole('row', { name: /^cert-ann .* ann$/ }).waitFor();
   }
+  await fetch(revoke);
+  await sees('This member does not answer, or refuses your certificate');
 });

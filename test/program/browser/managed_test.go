@@ -32,7 +32,9 @@ func TestSelfManaged(t *testing.T) {
 	walk(t, "managed.js", "https://"+first.Options.Client, dir, replica.Name)
 
 	first.Pando(t, "cert", "ann", "--out", dir, "--allow", "/app/")
-	walk(t, "certified.js", "https://"+first.Options.Client, dir)
+	walk(t, "certified.js", "https://"+first.Options.Client, dir, onRequest(t, func() {
+		first.Pando(t, "cert", "revoke", "ann")
+	}))
 	if history := first.Pando(t, "history"); strings.Contains(history, "refused") {
 		t.Errorf("the page was refused:\n%s", history)
 	}

@@ -22,7 +22,7 @@ journey({ viewport: { width: 375, height: 667 }, isMobile: true, hasTouch: true 
   }
   const value = page.getByLabel('Value', { exact: true });
   await value.tap();
-  await page.getByText('You may read this key, but not change it.').waitFor();
+  await page.getByText('Your roles do not let you change this key.').waitFor();
   assert.equal(await value.getAttribute('readonly'), '');
   assert.equal(await page.getByRole('button', { name: 'Save' }).count(), 0);
 

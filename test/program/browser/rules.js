@@ -71,7 +71,7 @@ async function signInBeginsVisit(user) {
   });
   await shows(user, 'value of /app/a');
   assert.doesNotMatch(await page.locator('body').innerText(), /other|●/);
-  await page.locator('header button:focus').press('Enter');
+  await page.locator('#user:focus').press('Enter');
   await signIn('root', 'r');
   await shows(user, 'draft of root');
   await page.locator('textarea:focus').waitFor();

@@ -2,7 +2,7 @@
 const assert = require('node:assert/strict');
 const { adminOfV2, adminOfV3, asRoot } = require('./admin.js');
 const { runCases } = require('./cases.js');
-const { ask3, openManual, scene } = require('./page.js');
+const { openManual, scene } = require('./page.js');
 
 /** @typedef {import('./cases.js').Actor} Actor */
 
@@ -13,15 +13,9 @@ const adminOf = ({ url, v3 }) => (v3 ? adminOfV3(url) : adminOfV2(url));
 
 /** @param {Actor} actor */
 async function addAnn(actor) {
-  const { url, v3 } = actor;
   const admin = await adminOf(actor);
-  await admin.addRole('ann', ['/app/*', '/cfg/*']);
+  await admin.addRole('ann', ['/app/*', '/cfg/*'], ['/app/*']);
   await admin.addUser('ann', ['ann']);
-  if (v3) {
-    const { token } = await ask3(url, 'auth/authenticate', { name: 'root', password: 'r' });
-    const perm = { permType: 'READWRITE', key: btoa('/app/'), range_end: btoa('/app0') };
-    await ask3(url, 'auth/role/grant', { name: 'ann', perm }, token);
-  } else await asRoot(url, 'PUT', 'auth/roles/ann', JSON.stringify({ role: 'ann', grant: { kv: { write: ['/app/*'] } } }));
 }
 
 // One click signs out of both APIs.
@@ -33,7 +27,6 @@ async function signOut({ page, v3, go, click, sees, shows, signIn }) {
     await signIn('root', 'r');
     await shows('value of /apple');
   }
-  await click('root');
   await scene(page, 'sign-out');
   await click('Sign out');
   for (const place of places.reverse()) {

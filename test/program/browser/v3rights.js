@@ -29,7 +29,7 @@ journey({}, async (page, url) => {
   await shows('1');
   await value.fill('2');
   await save();
-  await page.getByText('you may read this key, but not change it').waitFor();
+  await page.getByText('your roles do not let you change this key').waitFor();
 
   // One that he may change, also after the server has forgotten him.
   await page.goto(`${url}/ui/#v3=/app/own/y`);

@@ -118,15 +118,23 @@ export class ApiError extends Error {
 /** @param {string} path @param {RequestInit} options @param {Wanted} signal @param {Api['request']} send */
 export async function written(path, options, signal, send = request) {
   signal?.throwIfAborted();
+  const login = session.login.basic;
   try {
     return await (await send(path, { ...options, signal: null })).json();
   } catch (error) {
+    if (error.denied && send === request) error.stranger = await isStranger(login);
     if (error.certain) throw error;
     document.dispatchEvent(new Event('unanswered')); // cluster.js looks for the reason
     const why = error instanceof ApiError ? error.message : 'no answer';
     throw Object.assign(new Error(`the outcome is unknown (${why})`), { unknown: true });
   }
 }
+
+// isStranger reports whether a password has stopped working. v2 refuses a write with such a password as it
+// refuses a write without the right.
+/** @param {string} login */
+const isStranger = async (login) => (
+  !!login && request('/v2/auth/self', {}, login).then(() => false, (error) => !!error.denied));
 
 // loginOf returns the credentials for a name and a password. They stay in this page's memory: other
 // pages cannot use them, and closing the tab forgets them.
@@ -192,7 +200,9 @@ export async function request(path, options = {}, login = session.login.basic) {
   const headers = new Headers(options.headers);
   headers.set('X-Pando-Site', location.host); // a proxy may replace Host; no other site can send this
   if (login) headers.set('Authorization', login);
-  const response = await fetch('..' + path, { ...options, signal, headers, cache: 'no-store' });
+  const response = await fetch('..' + path, { ...options, signal, headers, cache: 'no-store' }).catch((error) => {
+    throw error instanceof TypeError ? new Error('This member does not answer.') : error;
+  });
   setClock(response.headers.get('Date'));
   if (response.ok) return response;
   const text = (await response.text()).trim();

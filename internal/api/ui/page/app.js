@@ -1,5 +1,6 @@
 import { html, render, useEffect, useLayoutEffect, useRef, useState } from 'preact';
 import * as requests from './api.js';
+import { Boundary } from './boundary.js';
 import { Keys, identified } from './keys.js';
 import * as names from './names.js';
 import { Tree } from './tree.js';
@@ -27,19 +28,33 @@ function begun(empty) {
   mayBeginWithV3 = false;
 }
 
+// period names the time until the next sign-out. An entry of the browser's history has it as its state
+// if a user has searched there with a password.
+let period = Math.random();
+
+// currentHash replaces the search of a user who has signed out since, because its text may be a secret.
+function currentHash() {
+  if (history.state && history.state !== period) {
+    history.replaceState(null, '', location.hash.startsWith('#v3') ? '#v3' : '#');
+  }
+  return shownHash();
+}
+
 // useHash follows the address, which says what is shown: #cluster, or what the names of an API make of it.
+// It also returns a function that reads the address again.
+/** @returns {[string, () => void]} */
 function useHash() {
-  const [hash, setHash] = useState(shownHash);
+  const [hash, setHash] = useState(currentHash);
+  const moved = () => setHash(currentHash());
   useLayoutEffect(() => { // at once: the address may change before the first frame
-    const moved = () => setHash(shownHash());
     addEventListener('hashchange', moved);
     return () => removeEventListener('hashchange', moved);
   }, []);
-  return hash;
+  return [hash, moved];
 }
 
 function App() {
-  const hash = useHash();
+  const [hash, moved] = useHash();
   const [cluster, setCluster] = useState(/** @type {Cluster} */ ({ now: null, looks: [], lost: false }));
   const [v3, setV3] = useState(/** @type {Api | null} */ (null));
   const [wrong, setWrong] = useState('');
@@ -50,9 +65,13 @@ function App() {
   useEffect(() => {
     if (wantsV3.current && !v3) loadV3().then((api) => setV3({ ...api }), (error) => setWrong(error.message));
   }, [wantsV3.current]);
+  const loaded = v3 ? [v2, v3] : [v2];
+  const hasPassword = loaded.some((each) => each.session.login.name);
   // signOut forgets the passwords of both APIs.
   function signOut() {
-    for (const each of v3 ? [v2, v3] : [v2]) requests.beginVisit(each, { ...requests.openSession(each.names.top), known: false });
+    for (const each of loaded) requests.beginVisit(each, { ...requests.openSession(each.names.top), known: false });
+    period = Math.random();
+    moved();
     setVisits((n) => n + 1);
   }
   useLayoutEffect(() => { // the browser may keep the page in memory for its Back button
@@ -62,18 +81,23 @@ function App() {
     return () => removeEventListener('pagehide', hidden);
   }, [v3]);
   const api = wantsV3.current ? v3 : v2;
+  /** @type {Place} */
+  const at = hash === '#cluster' ? { cluster: true } : api?.names.place(hash) ?? {};
+  useLayoutEffect(() => {
+    if (at.search && hasPassword) history.replaceState(period, '');
+  }, [hash, at.search, hasPassword]);
   if (!api) return html`<p class="note" role="status">${wrong || 'Loading…'}</p>`;
-  const at = hash === '#cluster' ? { cluster: true } : api.names.place(hash);
   const shownV3 = v3 && v3Keys !== 'only' ? 'used' : v3Keys;
   const loadOther = async () => identified(api === v2 ? await loadV3() : v2);
   const other = shownV3 === 'used' ? loadOther : undefined;
   /** @param {Session} next */
   const signedIn = (next) => {
+    if (!next.login.name) signOut();
     requests.beginVisit(api, next);
     setVisits(visits + 1);
   };
   return html`<${Keys} key=${api.word + visits} api=${api} at=${at} cluster=${cluster} looked=${setCluster}
-    canWrite=${canWrite} other=${other} v3=${shownV3} begun=${begun} signedIn=${signedIn} signOut=${signOut} />`;
+    canWrite=${canWrite} other=${other} v3=${shownV3} begun=${begun} signedIn=${signedIn} signOut=${hasPassword && signOut} />`;
 }
 
-render(html`<${App} />`, document.body);
+render(html`<${Boundary}><${App} /><//>`, document.body);

@@ -1,6 +1,6 @@
 // What the page asks to know how the cluster is.
 import { useEffect, useRef } from 'preact';
-import { request } from './api.js';
+import { holder, request } from './api.js';
 import { problems } from './problems.js';
 
 const often = 3000; // ms between two looks while somebody looks at the cluster, or something is wrong
@@ -58,7 +58,7 @@ export function Look({ closely, cluster, looked }) {
     const limit = setTimeout(() => abort.abort(), seldom);
     try {
       const { now, sample } = await look(closely, abort.signal);
-      looked(({ looks }) => ({ now, lost: false, looks: sample ? [...looks.filter(isRecent), sample] : looks }));
+      looked((old) => ({ ...old, now, lost: false, looks: sample ? [...old.looks.filter(isRecent), sample] : old.looks }));
     } catch {
       if (pending.current === abort) lose();
     }
@@ -82,5 +82,8 @@ export function Look({ closely, cluster, looked }) {
     }, patience);
     return () => clearInterval(timer);
   }, []);
+  useEffect(() => {
+    holder().then((name) => looked((old) => ({ ...old, holder: name })), () => {});
+  }, [cluster.lost]);
   return null;
 }

@@ -22,7 +22,7 @@ export function ClusterView({ cluster, api, shares }) {
       ${!lost && now?.notes?.map(({ text, help, page }) => html`
         <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`} target="_blank">What to do</a></p>`)}
       ${now && showsRecent && html`
-        <${Later} load=${loadRecent} api=${api} passwords=${now.passwords} />`}
+        <${Later} load=${loadRecent} api=${api} passwords=${now.passwords} holder=${cluster.holder} />`}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} />
       ${now && looks.length > 0 && html`
         <${Later} load=${loadUsage} now=${now} looks=${looks} names=${api.names} shares=${shares} />`}

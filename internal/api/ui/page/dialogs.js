@@ -1,5 +1,5 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
-import { visit } from './api.js';
+import { guards, permits, setting, unwritable, visit } from './api.js';
 import { visible } from './escapes.js';
 import { nameField } from './namefield.js';
 import { explained, isAbort } from './outcome.js';
@@ -111,8 +111,10 @@ export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', 
     </dialog>`;
 }
 
-/** @param {{api: Api, why: string, now: Overview | null, close(): void, done(next: Session): void, signOut(): void}} props */
-export function SignIn({ api, why, now, done, close, signOut }) {
+const hasTwoLogins = guards.includes('v2') && guards.includes('v3') && setting('pando-v3') !== 'only';
+
+/** @param {{api: Api, why: string, now: Overview | null, close(): void, done(next: Session): void}} props */
+export function SignIn({ api, why, now, done, close }) {
   const [typed, setTyped] = useState(false);
   if (!why && !api.session.login.name && now?.passwords === false) {
     return html`
@@ -126,9 +128,10 @@ export function SignIn({ api, why, now, done, close, signOut }) {
   return html`
     <${Dialog} title="Sign in" action="Sign in" close=${close} submit=${submit} done=${done}>
       ${why && html`<p>${why}</p>`}
-      ${api.session.login.name && html`<div class="title">
-        <span>You are signed in as <strong><bdi>${visible(api.session.login.name)}</bdi></strong>.</span>
-        <button type="button" onClick=${signOut}>Sign out</button></div>`}
+      ${api.session.login.name && html`
+        <div>You are signed in as <strong><bdi>${visible(api.session.login.name)}</bdi></strong>.</div>`}
+      ${hasTwoLogins && html`<div>This sign-in is for ${api.version} keys.${' '}
+        <a href=${api.version === 'v2' ? '#v3' : '#/'}>The ${api.version === 'v2' ? 'v3' : 'v2'} keys</a> have users of their own.</div>`}
       <label>Name <input name="user" autocomplete="username" autofocus /></label>
       <label>Password <input name="password" type="password" autocomplete="current-password" /></label>
       ${(typed || api.session.typed) && html`
@@ -138,6 +141,14 @@ export function SignIn({ api, why, now, done, close, signOut }) {
       ${location.protocol === 'https:' && html`
         <p class="dim">If your certificate names you, leave name and password empty.</p>`}
     <//>`;
+}
+
+// writesUnseen reports whether the user may write a key, but not read it.
+/** @param {Api} api @param {string} key */
+async function writesUnseen(api, key) {
+  if (permits(api.session.grants, key)) return false;
+  const { isReadableNow } = await import('./access/session.js');
+  return !await isReadableNow(api, key) && !await unwritable(api, [key]);
 }
 
 // NewKey makes a key, or a directory, below the one that is shown. It keeps what is typed in the draft.
@@ -152,6 +163,9 @@ export function NewKey({ draft, close, done, denied }) {
   async function make({ name, value, ttl }, signal) {
     const key = keyOf(name);
     if (key === api.names.top || !key || (name === proposed && !missing)) throw new Error('Give it a name.');
+    if (api.version === 'v3' && await writesUnseen(api, key)) {
+      throw new Error('Not created: the page must see that the name is free, and your roles do not let you read it.');
+    }
     const write = dir && api.makeDir ? api.makeDir(key, ttl, signal)
       : api.write(key, value.replace(/\r\n/g, '\n'), { prevExist: false }, ttl, signal);
     write.catch((error) => error.stranger && denied(error)); // this dialog covers the button that signs in

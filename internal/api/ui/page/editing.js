@@ -206,7 +206,7 @@ class Editing {
     } else if (error.stranger) {
       this.set({ note: 'Not saved: sign in, and save again.' });
       this.denied(error);
-    } else if (error.denied) this.set({ allowed: false, note: 'Not saved: you may read this key, but not change it.' });
+    } else if (error.denied) this.set({ allowed: false, note: 'Not saved: your roles do not let you change this key.' });
     else if (error.unknown || !this.doubts.has(value)) this.set({ note: outcomeText('saved', error) });
     else this.set({ note: `Perhaps saved by the earlier attempt. This one failed: ${error.message}` });
   }

@@ -32,7 +32,7 @@ export function Editor({ edit, writable }) {
   async function begin() {
     if (!writable || asked.current || edit.api.version !== 'v2') return;
     asked.current = true;
-    if (await unwritable(edit.api, [edit.name]).catch(() => '')) edit.set({ allowed: false, note: 'You may read this key, but not change it.' });
+    if (await unwritable(edit.api, [edit.name]).catch(() => '')) edit.set({ allowed: false, note: 'Your roles do not let you change this key.' });
   }
   /** @param {KeyboardEvent} event */
   function pressed(event) {

@@ -1,20 +1,17 @@
 import { html } from 'preact';
-import { holder } from './api.js';
 import { Find } from './find.js';
-import { useCurrent } from './live.js';
 import { problems } from './problems.js';
 
 /** @type {Record<string, string>} */
 const states = { live: 'live', lost: 'not live, trying again' };
 
-// useHolder returns the name in the browser's certificate, or ''.
-export const useHolder = () => useCurrent({ read: holder }, []).answer ?? '';
-
 // Header is the line above everything.
-/** @param {{api: Api, at: Place, cluster: Cluster, live: string, canWrite: boolean, signIn(): void, searchAgain(): void}} props */
-export function Header({ api, at, cluster, live, canWrite, signIn, searchAgain }) {
-  const certified = useHolder();
-  const user = api.session.user || certified;
+/**
+ * @param {Pick<KeysProps, 'api' | 'at' | 'cluster' | 'canWrite' | 'signOut'> &
+ *   {live: string, signIn(): void, searchAgain(): void}} props
+ */
+export function Header({ api, at, cluster, live, canWrite, signIn, signOut, searchAgain }) {
+  const user = api.session.user || cluster.holder;
   return html`
     <header>
       <a class="name" href=${api.names.home}><img src="icon.svg" alt="" width="24" height="24" /> Pando</a>
@@ -28,7 +25,8 @@ export function Header({ api, at, cluster, live, canWrite, signIn, searchAgain }
       <${Health} cluster=${cluster} />
       <span class="dim" role="status">${states[cluster.lost && live === 'live' ? 'lost' : live]}</span>
       ${!canWrite && html`<span class="dim">read-only</span>`}
-      <button id="user" onClick=${signIn} title=${user && 'Sign out, or sign in as somebody else'}>${user || 'Sign in'}</button>
+      <button id="user" onClick=${signIn} title=${user && 'Sign in as somebody else'}>${user || 'Sign in'}</button>
+      ${signOut && html`<button onClick=${signOut} title="Forget the passwords of both APIs">Sign out</button>`}
     </header>`;
 }
 

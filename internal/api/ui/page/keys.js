@@ -9,6 +9,7 @@ import { View, show } from './view.js';
 const newKeys = new Set(); // the dialogs "New key" that their users have not closed
 
 const loadAccessView = async () => (await import('./access/view.js')).AccessView;
+const rightsPause = 5000; // ms between two looks at the roles of a user who may read nothing
 const whoAreYou = 'This server wants to know who you are.';
 
 /** @param {Api} api */
@@ -26,6 +27,30 @@ export async function identified(api) {
 function needsName({ user, grants }, tree, { key = tree.names.top }) {
   if (user) return false;
   return !grants.length || !(tree.covers(key) || permits(grants, key));
+}
+
+// useFirstRight calls gained once a user who may read nothing has been given a right.
+/** @param {Api} api @param {() => Promise<void>} gained @param {(error: Failure) => void} failed */
+function useFirstRight(api, gained, failed) {
+  const { session } = api;
+  const waits = !!session.user && !session.grants.length;
+  useEffect(() => {
+    if (!waits) return undefined;
+    const timer = setInterval(() => document.hidden || look().catch(refused), rightsPause);
+    async function look() {
+      const next = await sessionOf(api);
+      if (!next.grants.length) return;
+      Object.assign(session, next);
+      await gained();
+    }
+    /** @param {Failure} error */
+    function refused(error) {
+      if (!error.denied) return;
+      clearInterval(timer); // each refusal counts as a guess
+      failed(error);
+    }
+    return () => clearInterval(timer);
+  }, [waits]);
 }
 
 // useTree returns the tree of the user's keys, and replaces it when the rights change.
@@ -96,6 +121,7 @@ function useTree({ api, at, begun }, setNote, setAsking) {
       if (!error.denied) setTimeout(tryAgain, 2000); // the server is starting, or away
     }).then(show);
   }, [attempt]);
+  useFirstRight(api, begin, failed);
   return { tree, failed, reveal };
 }
 
@@ -145,7 +171,8 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
   /** @param {string} key */
   const created = (key) => {
     close();
-    go(key);
+    if (!session.restricted || [key, names.inside(key)].some((path) => permits(session.grants, path))) go(key);
+    else setNote(`${names.title(key)} was created. Your roles do not let you read it.`);
   };
   /** @param {string} key */
   const open = (key, more = false) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed);
@@ -158,13 +185,12 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
       <${View} of="ListShares" api=${api} now=${cluster.now} found=${setShares} />`}
     <${View} of="ListUnsaved" api=${api} found=${setUnsaved} />
     <${View} of="Header" instead=${html`<header />`} api=${api} cluster=${cluster} live=${follows && !outside && live}
-      canWrite=${canWrite} at=${at} signIn=${() => setAsking({ sign: '' })} searchAgain=${searchAgain} />
+      canWrite=${canWrite} at=${at} signIn=${() => setAsking({ sign: '' })} signOut=${signOut} searchAgain=${searchAgain} />
     ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
     ${removal && html`<${View} of="Removed" key=${removal.index} api=${api} ...${removal} close=${() => setRemoval(null)} />`}
     ${draft && html`<${View} of="NewKey" key=${draft} draft=${draft} close=${close} done=${created} denied=${failed} />`}
     ${asking && html`
-      <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${() => setAsking(null)}
-        done=${signedIn} signOut=${signOut} />`}
+      <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${() => setAsking(null)} done=${signedIn} />`}
     <main class=${view ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
       <nav aria-label="Tree">
         ${v3 === 'used' && html`<${Choice} home=${names.home} />`}

@@ -1,13 +1,22 @@
 // Views that are loaded when somebody wants to see them.
 import { html, useEffect, useState } from 'preact';
+import { Boundary } from './boundary.js';
 
-// Later shows the view that load returns, with the other props.
+const retry = 2000; // ms until the next attempt to load a view
+
+// Later shows the view that load returns, with the other props. It keeps trying while the member is away.
 /** @param {{load(): Promise<Function>}} props */
 export function Later({ load, ...props }) {
-  const [{ View, failed }, setState] = useState(/** @type {{View?: Function, failed?: boolean}} */ ({}));
-  useEffect(() => { load().then((View) => setState({ View }), () => setState({ failed: true })); }, []);
-  if (failed) return html`<p class="bad" role="alert">This part of the page did not load. Reload the page.</p>`;
-  return View && html`<${View} ...${props} />`;
+  const [{ View, error }, setState] = useState(/** @type {{View?: Function, error?: Failure}} */ ({}));
+  const attempt = () => load().then((View) => setState({ View }), (error) => setState({ error }));
+  useEffect(() => { attempt(); }, []);
+  useEffect(() => {
+    if (!error || error.denied) return undefined; // each refusal counts as a guess
+    const timer = setTimeout(attempt, retry);
+    return () => clearTimeout(timer);
+  }, [error]);
+  if (View) return html`<${Boundary}><${View} ...${props} /><//>`;
+  return error && html`<p class="bad" role="alert">This part of the page did not load. ${error.denied ? 'Sign in again.' : 'Trying again…'}</p>`;
 }
 
 // Folded is a Later that is there only while it is open.

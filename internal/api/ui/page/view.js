@@ -1,5 +1,6 @@
 // What the page shows beside the tree is loaded when the first keys can be seen.
 import { html, useEffect, useState } from 'preact';
+import { Boundary } from './boundary.js';
 
 const unhide = () => { document.body.hidden = false; };
 
@@ -32,5 +33,5 @@ export function View({ of, instead, ...rest }) {
     load();
     return () => clearTimeout(timer);
   }, []);
-  return views ? html`<${views[of]} ...${rest} />` : instead;
+  return views ? html`<${Boundary}><${views[of]} ...${rest} /><//>` : instead;
 }

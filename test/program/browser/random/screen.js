@@ -10,7 +10,7 @@ const textOf = (selector, within) => select(selector, within)[0]?.textContent ??
 // shown describes the page. key is the path in the heading, and dialog is the topmost.
 function shown() {
   const api = select('header .name')[0]?.getAttribute('href') === '#v3' ? 'v3' : 'v2';
-  const user = textOf('header button').replace('Sign in', '');
+  const user = textOf('#user').replace('Sign in', '');
   const key = textOf('.detail > :first-child').replace(/^all keys: |^(All|Your) keys$/, '');
   const dialog = select('dialog[open][aria-label="Sign in"]').at(0) ?? select('dialog[open]').at(-1);
   return { api, user, key, dialog, title: dialog?.ariaLabel ?? '', editor: select('.detail textarea').at(0) };

@@ -64,7 +64,7 @@ function* differences(keys, hasDraft) {
   if (!mayRead(user, key)) return;
   if (textOf('header > .dim') !== 'live') yield 'the page is not live';
   const status = select('section > p.bad, section > p:nth-child(2), .listing > p').map((p) => p.textContent).join();
-  if (/Failed to fetch|answered with|may not list|Searching/.test(status) || textOf('section').includes('Loading…')) yield `the view says "${status}"`;
+  if (/This member does not answer\.|Failed to fetch|answered with|may not list|Searching/.test(status) || textOf('section').includes('Loading…')) yield `the view says "${status}"`;
   if (!textOf('section h1, section h2')) yield 'there is no view';
   const listsHidden = api === 'v3' || select('.tools input:checked').length > 0;
   const listed = new Map([...keys].filter(([path]) => listsHidden || !path.includes('/_')));

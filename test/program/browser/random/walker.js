@@ -165,7 +165,7 @@ class Walker {
     const wanted = /^(Save|Discard|Take theirs|Rename|Set TTL|Remove|Copy|Undo|New key|Create it)/;
     const buttons = select('button:enabled').filter((button) => user && wanted.test(button.textContent));
     const isFrequent = (/** @type {Element} */ button) => /Save|Remove/.test(button.textContent);
-    const button = this.dice.pick([...buttons, ...buttons.filter(isFrequent), ...select('header button')]);
+    const button = this.dice.pick([...buttons, ...buttons.filter(isFrequent), ...select('#user')]);
     if (/^Save/.test(button?.textContent)) this.laws.allow({ keys: [key], value: editor?.value });
     if (/^(Discard|Take)/.test(button?.textContent)) this.laws.typed(key);
     this.click(button);
@@ -296,7 +296,7 @@ class Walker {
     if (title === 'Sign in') this.signIn(user || this.dice.pick(['root', 'ann', 'bob']));
     else if (user && !this.declined) return true;
     else if (dialog) this.cancel();
-    else this.click(select('header button')[0]);
+    else this.click(select('#user')[0]);
     return false;
   }
 
@@ -307,7 +307,7 @@ class Walker {
     while (shown().user !== user && !this.laws.fault) {
       if (shown().title === 'Sign in') this.signIn(user);
       else if (shown().dialog) this.cancel();
-      else this.click(select('header button')[0]);
+      else this.click(select('#user')[0]);
       await this.wait(200);
     }
     await this.go(api, key || '/b/');

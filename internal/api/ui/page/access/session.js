@@ -80,7 +80,7 @@ function typedSession({ names }, login) {
 /** @param {Api} api @param {Fields} fields @param {(typed: boolean) => void} needsPaths */
 export async function checkedSession(api, { user, password, paths }, needsPaths) {
   const next = await api.loginOf(user, password).then((login) => sessionOf(api, { ...login, paths })).catch((error) => {
-    throw error.denied ? new Error('Wrong name or password.') : error;
+    throw error.denied ? new Error(`Wrong name or password for ${api.version} keys.`) : error;
   });
   needsPaths(next.typed);
   for (const { key } of next.typed ? next.roots : []) {

@@ -1,7 +1,6 @@
 // The recent warnings of all members, in the order of time.
 import { html, useState } from 'preact';
 import { visible } from '../escapes.js';
-import { useHolder } from '../header.js';
 import { useTop } from './top.js';
 
 const pause = 10000; // ms
@@ -9,10 +8,9 @@ const periods = [['1h', 'last hour'], ['24h', 'last 24 hours'], ['168h', 'last 7
 const onlyRoot = 'Only root may see the warnings. Sign in as root.';
 
 // Recent does not ask for a visitor who would be refused, because each refusal is recorded.
-/** @param {{api: Api, passwords?: boolean}} props */
-export function Recent({ api, passwords }) {
+/** @param {{api: Api, passwords?: boolean, holder?: string}} props */
+export function Recent({ api, passwords, holder }) {
   const [period, setPeriod] = useState(periods[0][0]);
-  const holder = useHolder();
   const mayAsk = !passwords || !!api.session.user || !!holder;
   /** @param {Targeted<HTMLSelectElement>} event */
   const choose = (event) => setPeriod(event.target.value);
@@ -37,8 +35,8 @@ function Timeline({ api, period }) {
   if (top.error) return remark(`The warnings cannot be read: ${top.error.message}`);
   if (!top.recent) return remark('This member is too old to list warnings.');
   // The member chooses the lines as `pando status` does. An older member sends only the entries.
-  const { lines = top.recent, brief = lines } = /** @type {{lines?: Warning[], brief?: Warning[]}} */ (top);
-  const shown = whole ? lines : brief;
+  const lines = top.lines ?? top.recent;
+  const shown = whole ? lines : top.brief ?? lines;
   return html`
     ${remark(lines.every((w) => w.routine) ? 'No warnings were reported.' : 'These may be over.')}
     <ol>${shown.map((warning) => html`<${Line} ...${warning} />`)}</ol>

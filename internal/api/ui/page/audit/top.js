@@ -2,7 +2,10 @@
 import { useCurrent } from '../live.js';
 import { askAsRoot } from './common.js';
 
-/** @typedef {{clients?: Load[] | null, recent?: Warning[], gaps?: Gap[], error?: Failure}} Top */
+/**
+ * @typedef {{clients?: Load[] | null, recent?: Warning[], lines?: Warning[] | null, brief?: Warning[] | null,
+ *   gaps?: Gap[], error?: Failure}} Top
+ */
 
 // useTop asks for as long as the page can be seen. pause is the time between two requests, in ms.
 /** @type {(api: Api, pause: number, query?: string) => Top | undefined} */
