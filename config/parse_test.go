@@ -167,6 +167,8 @@ func TestExit(t *testing.T) {
 		{[]string{"--peer-cert-file", "/c"}, 1, []string{"KeyFile and CertFile must both be present[key: , cert: /c]"}},
 		{[]string{"--listen-peer-urls", "https://127.0.0.1:1"}, 1, []string{"cannot listen on TLS for https://127.0.0.1:1", "--peer-cert-file"}},
 		{[]string{"--client-crl-file", "/c"}, 1, []string{"--client-crl-file needs --client-cert-auth"}},
+		{strings.Fields("--cert-file /c --key-file /k --trusted-ca-file /a --client-cert-auth=false --client-crl-file /l"), 1,
+			[]string{"--client-crl-file needs --client-cert-auth"}},
 		{[]string{"--peer-cert-allowed-cn", "x"}, 1, []string{"--peer-cert-allowed-cn needs --peer-client-cert-auth"}},
 		{[]string{"--tls-min-version", "1.4"}, 2, []string{"tls-min-version", "1.0, 1.1, 1.2, 1.3"}},
 		{[]string{"--cipher-suites", "TLS_NONE"}, 2, []string{"cipher-suites", "TLS_NONE"}},

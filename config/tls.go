@@ -41,9 +41,9 @@ func (f *flags) tlsFlags(s *flag.FlagSet) {
 		s.String(side.prefix+"cert-file", "", "PEM `file` with the certificate that this server presents to "+side.who+".")
 		s.String(side.prefix+"key-file", "", "PEM `file` with the private key for --"+side.prefix+"cert-file.")
 		s.String(side.prefix+"trusted-ca-file", "",
-			"PEM `file` with the CAs that verify the certificates of "+side.who+". A new cluster then requires such a certificate.")
+			"PEM `file` with the CAs that verify the certificates of "+side.who+". The port then requires such a certificate.")
 		s.Bool(side.prefix+"client-cert-auth", false,
-			"Require a certificate from "+side.who+". If set to false, a new cluster requires none in spite of a CA file.")
+			"Require a certificate from "+side.who+". Set it to false to require none in spite of a CA file.")
 		s.String(side.prefix+"ca-file", "",
 			"PEM `file` with CAs. Deprecated: use --"+side.prefix+"trusted-ca-file together with --"+side.prefix+"client-cert-auth.")
 		s.Bool(side.prefix+"auto-tls", false,
@@ -180,10 +180,16 @@ func (f *flags) checkListeners(t *TLS, prefix, port string, listen []Listen) err
 	return nil
 }
 
-// CAAlone reports whether the port has a certificate and a CA, and no flag that demands certificates.
+// CAAlone reports whether the port has a certificate and a CA, and ClientCertAuth is not set.
 func (t *TLS) CAAlone() bool {
 	return t.TrustedCAFile != "" && !t.ClientCertAuth && (t.CertFile != "" || t.MadeUp > 0)
 }
+
+// IgnoresCA reports whether the port has a CA, but was told to demand no certificate.
+func (t *TLS) IgnoresCA() bool { return t.CAAlone() && t.Waived }
+
+// DemandsCertificates reports whether everybody who connects to the port's https URLs needs a certificate.
+func (t *TLS) DemandsCertificates() bool { return t.ClientCertAuth || (t.CAAlone() && !t.Waived) }
 
 // ComparesAddresses reports whether etcd 3, with these flags of the peer port, compares a member's
 // certificate with the address that it connects from.
@@ -196,7 +202,7 @@ func (t *TLS) narrowed() bool {
 // checkNarrowed refuses flags that let in some certificates only, on a port where nobody has to show one: more would be let in
 // than was meant.
 func (f *flags) checkNarrowed(t *TLS, prefix, port string) error {
-	if t.ClientCertAuth || !t.narrowed() {
+	if t.DemandsCertificates() || !t.narrowed() {
 		return nil
 	}
 	for _, name := range []string{port + "-crl-file", port + "-cert-allowed-cn", port + "-cert-allowed-hostname"} {

@@ -42,6 +42,8 @@ func TestTLS(t *testing.T) {
 			func(c, _ *TLS) {
 				c.ClientCertAuth, c.CRLFile, c.AllowedCNs, c.AllowedHostnames = true, "l", []string{"a", "b"}, []string{"h"}
 			}},
+		"some only, by a CA alone": {[]string{"--trusted-ca-file", "a", "--client-cert-allowed-cn", "a"},
+			func(c, _ *TLS) { c.TrustedCAFile, c.AllowedCNs = "a", []string{"a"} }},
 		"some members only": {[]string{"--peer-client-cert-auth", "--peer-crl-file", "l", "--peer-cert-allowed-cn", "a", "--peer-cert-allowed-hostname", "h,i,"},
 			func(_, p *TLS) {
 				p.ClientCertAuth, p.CRLFile, p.AllowedCNs, p.AllowedHostnames = true, "l", []string{"a"}, []string{"h", "i"}

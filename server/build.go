@@ -116,8 +116,11 @@ func startMember(begin *bootstrap.Start, o Options) (Process, error) {
 			return p.abort(err)
 		}
 	}
-	o.Opening()
 	p.buildGuard()
+	if err := p.restrictions.CheckWaivers(); err != nil {
+		return p.abort(err)
+	}
+	o.Opening()
 	p.buildFeatures()
 	p.serve()
 	return p, nil
@@ -241,7 +244,7 @@ func (p *parts) openLog() error {
 	return p.begin.LogOpened(p.member.Node, p.ports)
 }
 
-// connect starts the transport. It is the last step that can fail.
+// connect starts the transport.
 func (p *parts) connect() error {
 	p.core = core{p.member, membership.NewChanges(p.member, p.peers, p.etcds)}
 	p.gate = v3gate.New(p.life, p.member, p.links, p.peers)

@@ -42,7 +42,9 @@ func (p *parts) open(ctx context.Context) error {
 	if !fresh {
 		p.migration.Resumed()
 	}
-	p.restrictions.Inherit(fresh)
+	if err := p.restrictions.Inherit(fresh); err != nil {
+		return err
+	}
 	p.auth.WarnOfGuest()
 	p.gate.CheckReplayed()
 	if err := p.beforeKeys(ctx, record); err != nil || ctx.Err() != nil {

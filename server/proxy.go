@@ -10,7 +10,6 @@ import (
 	"pando/config"
 	"pando/internal/api/ports"
 	"pando/internal/api/proxy"
-	"pando/internal/cluster/etcd3"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/discovery"
 	"pando/internal/host"
@@ -60,9 +59,6 @@ func startProxy(cfg *config.Config, o Options) (Process, error) {
 	o.Opening()
 	defer o.Started()
 	s.ports.Enforce(nil, nil)
-	if cfg.ClientTLS.CAAlone() {
-		etcd3.ReportCAAlone(log, "", false)
-	}
 	s.ports.ServeProxy(forwarder, streams)
 	s.onClose(func() { s.ports.ShutdownClients(s.drain) })
 	s.onClose(forwarder.StopWatches) // nothing else would end them

@@ -80,7 +80,7 @@ func curlTLS(t config.TLS, at *url.URL) (flags []string) {
 	}
 	flags = append(flags, authority(t, pair, at.Hostname())...)
 	switch usages := pair.Leaf.ExtKeyUsage; {
-	case !t.ClientCertAuth && (!t.CAAlone() || t.Waived):
+	case !t.DemandsCertificates():
 	case len(usages) == 0 || slices.Contains(usages, x509.ExtKeyUsageClientAuth) || slices.Contains(usages, x509.ExtKeyUsageAny):
 		flags = append(flags, "--cert", t.CertFile, "--key", t.KeyFile)
 	default: // the server cannot know a client's

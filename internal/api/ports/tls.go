@@ -19,13 +19,12 @@ import (
 	"pando/internal/monitoring/metrics"
 	"pando/internal/network/endpoint"
 	"pando/internal/network/tlsconfig"
-	"pando/internal/security/access"
 	"pando/internal/security/ca"
 )
 
 // Restrictions know which rules for certificates a member has inherited from etcd 3.
 type Restrictions interface {
-	Restricts(context.Context, access.Restriction) bool
+	ComparesAddresses() bool
 }
 
 // Enrollment judges the clients of a self-managed member, as Accept and CatchUp of tlsconfig.Options.
@@ -47,13 +46,9 @@ func (p *Ports) Enforce(r Restrictions, e Enrollment) {
 	p.wg.Go(p.keepReviewingCertificates)
 }
 
-// Unguarded reports which ports of a member have a CA, but demand no certificate. It may wait until the
-// member knows its restrictions.
+// Unguarded reports which ports have a CA, but demand no certificate.
 func (p *Ports) Unguarded() (client, peer bool) {
-	open := func(at *port, flags *config.TLS, demand access.Restriction) bool {
-		return at.anySecure() && flags.CAAlone() && !p.restrictions.Restricts(p.life, demand)
-	}
-	return open(&p.clients, &p.cfg.ClientTLS, access.ClientCertificates), open(&p.peers, &p.cfg.PeerTLS, access.PeerCertificates)
+	return p.clients.anySecure() && p.cfg.ClientTLS.IgnoresCA(), p.peers.anySecure() && p.cfg.PeerTLS.IgnoresCA()
 }
 
 func (p *Ports) loadCertificates(kind Kind) (err error) {
@@ -79,7 +74,7 @@ func (p *Ports) loadCertificates(kind Kind) (err error) {
 func (p *Ports) tlsOptions(port string, t config.TLS, listen []config.Listen) tlsconfig.Options {
 	o := tlsconfig.Options{
 		Port: port, CertFile: t.CertFile, KeyFile: t.KeyFile, TrustedCAFile: t.TrustedCAFile, CAFile: t.CAFile,
-		ClientCertAuth: t.ClientCertAuth, ClientCertFile: t.ClientCertFile, ClientKeyFile: t.ClientKeyFile,
+		ClientCertAuth: t.DemandsCertificates(), ClientCertFile: t.ClientCertFile, ClientKeyFile: t.ClientKeyFile,
 		CRLFile: t.CRLFile, AllowedCNs: t.AllowedCNs, AllowedHostnames: t.AllowedHostnames,
 		MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites, Hosts: t.Hosts, Logger: p.log,
 	}
@@ -105,14 +100,8 @@ func useOwnCertificates(client, peer *tlsconfig.Options, dir ca.Dir) {
 
 // askMember has handshakes ask the member's state where the flags leave a question open.
 func (p *Ports) askMember(client, peer *tlsconfig.Options) {
-	if p.cfg.ClientTLS.CAAlone() {
-		client.Demand = func(ctx context.Context) bool { return p.restrictions.Restricts(ctx, access.ClientCertificates) }
-	}
-	if p.cfg.PeerTLS.CAAlone() {
-		peer.Demand = func(ctx context.Context) bool { return p.restrictions.Restricts(ctx, access.PeerCertificates) }
-	}
 	if p.cfg.PeerTLS.ComparesAddresses() {
-		peer.CheckAddress = func(ctx context.Context) bool { return p.restrictions.Restricts(ctx, access.PeerAddresses) }
+		peer.CheckAddress = func() bool { return p.restrictions.ComparesAddresses() }
 	}
 	if p.cfg.SelfManaged() {
 		client.Accept = func(c *x509.Certificate) error { return p.enrollment.AcceptClient(c) }

@@ -8,10 +8,13 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/coreos/go-semver/semver"
 	"go.uber.org/zap"
 
 	"pando/internal/api/ports"
+	"pando/internal/cluster/etcd3"
 	"pando/internal/network/tlsconfig"
+	"pando/internal/security/access"
 )
 
 const reissue = `Replace the file while etcd still runs: see "Old certificates" in reference/tls.md`
@@ -40,6 +43,24 @@ func (f *Facts) CheckCertificates(log *zap.Logger) {
 	}
 }
 
+// contradictions are those with which the member would exit in the place of its etcd.
+func (f *Facts) contradictions() []etcd3.Contradiction {
+	self := f.Self()
+	if f.Config == nil || self.Pando {
+		return nil
+	}
+	text := self.Version
+	if text == "" && !(f.Running && f.begun()) { // Pando's /version says nothing about etcd
+		text = f.ClusterVersion
+	}
+	version, err := semver.NewVersion(text)
+	if err != nil {
+		return nil
+	}
+	demanded := !version.LessThan(semver.Version{Major: 3, Minor: 4})
+	return etcd3.Contradictions(f.Config, func(access.Restriction) bool { return demanded })
+}
+
 // Self returns the member whose settings were given. It has no name if no member matches them.
 func (f *Facts) Self() Member {
 	if f.Config == nil {
@@ -62,7 +83,7 @@ func (f *Facts) verifyPeer(peers *tlsconfig.Source) error {
 			continue
 		}
 		err = verify(peers, shown[0], u.Hostname(), x509.ExtKeyUsageServerAuth)
-		if err == nil && f.Config.PeerTLS.ClientCertAuth {
+		if err == nil && f.Config.PeerTLS.DemandsCertificates() {
 			err = verify(peers, shown[len(shown)-1], "", x509.ExtKeyUsageClientAuth)
 		}
 		if err != nil {

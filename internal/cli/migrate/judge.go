@@ -27,8 +27,7 @@ const (
 func Judge(f Facts) Report {
 	r := Report{ClusterVersion: f.ClusterVersion, Reasons: []string{}, Differences: differences(f), Verdict: judgeSettings(f)}
 	r.Members = append([]Member{}, f.Members...) // a list in JSON, never null
-	begun := slices.ContainsFunc(f.Members, func(m Member) bool { return m.Pando })
-	if begun && f.Running { // Pando's /version says nothing about the etcd that it has replaced
+	if f.begun() && f.Running {                  // Pando's /version says nothing about the etcd that it has replaced
 		r.ClusterVersion, r.Differences = "", []string{}
 	}
 	r.Differences = append(r.Differences, warnings(f.Config)...)
@@ -36,7 +35,7 @@ func Judge(f Facts) Report {
 	switch version := f.ClusterVersion; {
 	case len(r.Obstacles) > 0:
 		r.Move = Impossible
-	case begun:
+	case f.begun():
 		r.Move, r.Next = Begun, nextStatus
 	case strings.HasPrefix(version, "2.3."):
 		r.Move, r.Next = Live, nextExchange
@@ -56,6 +55,11 @@ func Judge(f Facts) Report {
 	return r
 }
 
+// begun reports whether a member runs Pando already.
+func (f *Facts) begun() bool {
+	return slices.ContainsFunc(f.Members, func(m Member) bool { return m.Pando })
+}
+
 // judgeSettings returns the obstacles to any kind of move.
 func judgeSettings(f Facts) Verdict {
 	v := NewVerdict()
@@ -67,6 +71,9 @@ func judgeSettings(f Facts) Verdict {
 	if f.Config != nil && f.Config.ForceNewCluster && len(f.Members) != 1 {
 		v.Add(f.Self().Name, "has --force-new-cluster, so its next start would remove all other members",
 			"Remove that setting")
+	}
+	for _, c := range f.contradictions() {
+		v.Add(f.Self().Name, c.Problem, c.Remedy)
 	}
 	for _, m := range f.Members {
 		for _, text := range m.PeerURLs {

@@ -81,6 +81,40 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+func TestCertificateFlagsThatContradictEtcd(t *testing.T) {
+	const client = "--listen-client-urls https://localhost:1 --advertise-client-urls https://localhost:1 " +
+		"--cert-file c --key-file k --trusted-ca-file ca"
+	const peerFiles = "--peer-cert-file c --peer-key-file k --peer-trusted-ca-file ca"
+	const peer = peerFiles + " --listen-peer-urls https://localhost:2"
+	for _, c := range []struct{ versions, flags, remedy string }{
+		{"2.3.8 3.2.21 3.3.25", client, "Set --client-cert-auth=true"},
+		{"2.3.8 3.3.25", peer, "Set --peer-client-cert-auth=true"},
+		{"2.3.8 3.3.25", client + " --client-cert-auth=false", ""},
+		{"3.3.25 3.4.23", client + " --client-cert-auth", ""},
+		{"3.3.25", peerFiles, ""}, // the peer port has only http
+		{"3.4.23 3.7.3", client + " " + peer, ""},
+		{"3.4.23 3.5.33 3.7.3", client + " --client-cert-auth=false", "Omit --client-cert-auth"},
+		{"3.5.33", peer + " --peer-client-cert-auth=false", "Omit --peer-client-cert-auth"},
+	} {
+		cfg, err := config.Parse(strings.Fields("--name m " + c.flags))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for version := range strings.FieldsSeq(c.versions) {
+			for name, f := range map[string]Facts{
+				"a directory":  {ClusterVersion: version[:3] + ".0", Members: []Member{{Name: "m"}}},
+				"a begun move": {Running: true, ClusterVersion: "3.5.0", Members: []Member{{Pando: true}, {Name: "m", Version: version}}},
+			} {
+				f.Config = cfg
+				got := Judge(f).Obstacles
+				if (len(got) > 0) != (c.remedy != "") || !strings.Contains(fmt.Sprint(got), c.remedy) {
+					t.Errorf("%s of etcd %s with %s: %v; want %q", name, version, c.flags, got, c.remedy)
+				}
+			}
+		}
+	}
+}
+
 func TestStoppedSingleServerNeedsNoSecondCheck(t *testing.T) {
 	r := Judge(Facts{ClusterVersion: "3.5.0", Members: []Member{{Name: "m"}}})
 	if r.Next != nextRestart || len(r.Reasons) > 0 {

@@ -26,5 +26,6 @@
 //	migration.go  the flag, and what a member checks while it is there
 //	status.go   who runs what, and when the flag may end
 //	takeover.go  the restrictions that stay in force after a takeover
+//	demands.go   refuses certificate flags that contradict those restrictions
 //	settings.go  the settings with which a takeover is refused
 package etcd3

@@ -13,9 +13,9 @@ import (
 	"pando/store/compat"
 )
 
-// This file keeps in force what etcd 3 enforced, from the first handshake of a member that has
-// taken its place until the log has a record of it (see access.Restriction). It does the same for
-// the restrictions with which a new cluster begins.
+// This file keeps in force what etcd 3 enforced, from the start of a member that has taken its place
+// until the log has a record of it (see access.Restriction). It also records the restrictions with
+// which a new cluster begins.
 
 // RestrictedMember is the member that may have been etcd. Any goroutine may call its methods.
 type RestrictedMember interface {
@@ -26,12 +26,14 @@ type RestrictedMember interface {
 	// MarkGuarded closes Guarded.
 	MarkGuarded()
 	Guarded() <-chan struct{}
-	// FarBehind reports whether clients should no longer wait for Guarded.
-	FarBehind() bool
+	Replayed() <-chan struct{}
+	// Done is closed when the log has stopped, and Err says why.
+	Done() <-chan struct{}
+	Err() error
 }
 
-// Restrictions are those of one member. Any goroutine may call Restricts; one calls Inherit and then
-// Persist.
+// Restrictions are those of one member. Any goroutine may call ComparesAddresses; one calls
+// CheckWaivers, Inherit and Persist, in that order.
 type Restrictions struct {
 	*access.Guard
 	Member    RestrictedMember
@@ -45,16 +47,23 @@ type Restrictions struct {
 }
 
 // Inherit puts the restrictions into force. It is called when the member is ready, before keys
-// are served. fresh says that the data directory was empty.
-func (t *Restrictions) Inherit(fresh bool) {
+// are served. fresh says that the data directory was empty. Inherit returns an error if the
+// member's flags contradict the restrictions.
+func (t *Restrictions) Inherit(fresh bool) error {
 	// What etcd enforces shows once a new member has caught up.
 	joinsEtcd := (fresh || t.Member.Record().Name == "") && t.Cluster.Heard()
 	t.pending = (!fresh || joinsEtcd) && len(t.Guard.Inherit(t.Member.MemberID())) > 0 || joinsEtcd
 	if !t.pending && !t.Cluster.Heard() {
 		t.defaults = t.Guard.ApplyDefaults()
 	}
+	v := t.Member.View()
+	demanded := func(r access.Restriction) bool { return t.Guard.Restricts(v, r) }
+	if err := refusal(Contradictions(t.Config, demanded)); err != nil {
+		return err
+	}
 	t.Member.MarkGuarded()
-	t.report(t.Member.View())
+	t.report(v)
+	return nil
 }
 
 // report logs what may surprise the operator.
@@ -73,22 +82,6 @@ func (t *Restrictions) report(v *store.View) {
 			t.Log.Warn("etcd has ended a share, and both APIs still have its keys: they stay guarded as shared ones until `pando share --end " + dir + "`")
 		}
 	}
-	if t.Config.ClientTLS.CAAlone() {
-		ReportCAAlone(t.Log, "", t.Guard.Restricts(v, access.ClientCertificates))
-	}
-	if t.Config.PeerTLS.CAAlone() {
-		ReportCAAlone(t.Log, "peer-", t.Guard.Restricts(v, access.PeerCertificates))
-	}
-}
-
-// ReportCAAlone says what a CA without the flag that demands certificates means here.
-func ReportCAAlone(log *zap.Logger, prefix string, demanded bool) {
-	if demanded {
-		log.Info("--" + prefix + "trusted-ca-file requires a certificate from everybody who connects, as in etcd 3")
-		return
-	}
-	log.Warn("--" + prefix + "trusted-ca-file alone lets everybody connect without a certificate, unlike in etcd 3: " +
-		"add --" + prefix + "client-cert-auth to require one")
 }
 
 // Persist writes the restrictions into the log, which makes them durable. It decides again about
@@ -118,20 +111,16 @@ func (t *Restrictions) Persist(ctx context.Context) bool {
 	return true
 }
 
-// Restricts tells a handshake whether a restriction is in force. A client's waits for Inherit. A
-// peer's cannot, because the member needs its peers to catch up: until then the answer is yes
-// wherever etcd 3 has left a trace, unless a running etcd is known to enforce nothing.
-func (t *Restrictions) Restricts(ctx context.Context, r access.Restriction) bool {
-	ofClients := r == access.ClientCertificates
-	for ofClients && ctx.Err() == nil && !wait.Closed(t.Member.Guarded()) && !t.Member.FarBehind() {
-		wait.Sleep(ctx, t.Config.Heartbeat)
-	}
+// ComparesAddresses tells a peer's handshake whether access.PeerAddresses is in force. The handshake
+// cannot wait for Inherit, because the member needs its peers to catch up. Until then the answer is
+// yes wherever etcd 3 has left a trace, unless a running etcd is known to enforce nothing.
+func (t *Restrictions) ComparesAddresses() bool {
 	known, v := wait.Closed(t.Member.Guarded()), t.Member.View()
-	if holds := t.Guard.Restricts(v, r); holds || known {
+	if holds := t.Guard.Restricts(v, access.PeerAddresses); holds || known {
 		return holds
 	}
 	if t.Cluster.Heard() {
-		return ofClients || !t.Cluster.BesideOldEtcd()
+		return !t.Cluster.BesideOldEtcd()
 	}
-	return ofClients || t.TakenOver || access.LastRunByEtcd34(v, t.Member.MemberID())
+	return t.TakenOver || access.LastRunByEtcd34(v, t.Member.MemberID())
 }

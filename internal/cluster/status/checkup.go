@@ -58,9 +58,7 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	now.Migrating = r.Member.Compat.Migrating()
 	now.EarlierCluster, now.Mismatch = r.EarlierCluster(), r.compareSettings()
 	now.AtLimit = r.reachedLimit()
-	if wait.Closed(r.Member.Guarded()) {
-		now.OpenClientPort, now.OpenPeerPort = r.Ports.Unguarded()
-	}
+	now.OpenClientPort, now.OpenPeerPort = r.Ports.Unguarded()
 	now.StaleCertificates, now.LeaderFlaps = r.Ports.StaleCertificates(), r.Member.LeaderFlaps()
 	now.ServesV2 = new(r.Guard.Serves(r.Member.View(), access.WithV2))
 	now.GuestWrites = *now.ServesV2 && r.guestWritesAll()

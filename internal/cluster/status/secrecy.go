@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"pando/config"
-	"pando/internal/security/access"
 	"pando/internal/wait"
 )
 
@@ -15,9 +14,5 @@ func (r *Reporter) namesAreSecret() bool {
 		return true
 	}
 	isPlain := func(l config.Listen) bool { return !l.Secure() }
-	if !slices.ContainsFunc(m.Config.ListenMetrics, isPlain) {
-		return false
-	}
-	clients := &m.Config.ClientTLS
-	return clients.ClientCertAuth || (clients.CAAlone() && r.Guard.Restricts(m.View(), access.ClientCertificates))
+	return slices.ContainsFunc(m.Config.ListenMetrics, isPlain) && m.Config.ClientTLS.DemandsCertificates()
 }

@@ -23,7 +23,7 @@ type resolver interface {
 // connection comes from. A connection without an IP address has none to compare.
 func (s *Source) checkAddress(ctx context.Context, leaf *x509.Certificate, from net.Addr) error {
 	remote, err := netip.ParseAddrPort(from.String())
-	if err != nil || s.o.CheckAddress == nil || !s.o.CheckAddress(ctx) {
+	if err != nil || s.o.CheckAddress == nil || !s.o.CheckAddress() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)

@@ -19,8 +19,7 @@
 //	system.go   the system's authorities
 //
 // It promises
-//   - the rules of etcd 2.3: a bundle alone demands nothing of clients unless Demand says so, ClientCertAuth without a bundle trusts the system's
-//     authorities;
+//   - that only ClientCertAuth demands a certificate, and that it trusts the system's authorities if there is no bundle;
 //   - that files which cannot be used never replace ones that can: a certificate and its key are taken together or not at
 //     all, so that a handshake between the writing of the one and the other succeeds with the old pair;
 //   - that a change is logged once, taken or not, and that looking costs at most one stat per file and second, within a
@@ -29,6 +28,6 @@
 //
 // A connection lives on when a certificate or an authority is replaced. Revocation ends it, if the caller runs Enforce.
 //
-// etcd's own client/pkg/transport.TLSInfo is not used: since 3.0 a bundle alone demands certificates of clients, it reads its
+// etcd's own client/pkg/transport.TLSInfo is not used: it cannot have a bundle without demanding certificates, it reads its
 // bundle once, and the pair on each handshake, torn ones too.
 package tlsconfig

@@ -48,7 +48,7 @@ func (c *connections) remove(conn net.Conn) {
 }
 
 // rechecks reports whether an open connection may have to be closed later.
-func (s *Source) rechecks() bool { return s.revoked != nil || s.o.Demand != nil || s.o.CatchUp != nil }
+func (s *Source) rechecks() bool { return s.revoked != nil || s.o.CatchUp != nil }
 
 // noting returns a configuration that notes what the handshake of one connection verifies, and
 // compares the certificate with the connection's address.
@@ -77,15 +77,14 @@ func (s *Source) noting(shared *tls.Config, hello *tls.ClientHelloInfo) *tls.Con
 	return c
 }
 
-// Enforce closes connections whose certificate has been revoked, and those without one once
-// certificates are demanded. It knows the connections of ConnState and of DialTLS. It returns when
-// ctx ends, and at once if neither can happen.
+// Enforce closes connections whose certificate has been revoked. It knows the connections of ConnState
+// and of DialTLS. It returns when ctx ends, and at once if no certificate can be revoked.
 func (s *Source) Enforce(ctx context.Context) {
 	if !s.rechecks() {
 		return
 	}
 	for range wait.Ticks(ctx, glance) {
-		for conn, why := range s.takeRefused(s.demands(ctx)) {
+		for conn, why := range s.takeRefused() {
 			s.logFailure("a connection of the "+s.o.Port+" port was closed", "", conn.RemoteAddr().String(), why)
 			_ = conn.Close() // its owner closes it again
 		}
@@ -93,7 +92,7 @@ func (s *Source) Enforce(ctx context.Context) {
 }
 
 // takeRefused removes and returns the connections that a handshake would refuse now.
-func (s *Source) takeRefused(demanded bool) map[net.Conn]error {
+func (s *Source) takeRefused() map[net.Conn]error {
 	var list *revoked
 	if s.revoked != nil {
 		list = s.revoked.get()
@@ -106,7 +105,10 @@ func (s *Source) takeRefused(demanded bool) map[net.Conn]error {
 			delete(s.connections.open, conn)
 			continue
 		}
-		if a == nil || len(a.chains) == 0 && !demanded || len(a.chains) > 0 && a.checked == list && s.o.CatchUp == nil {
+		if a == nil || len(a.chains) == 0 {
+			continue
+		}
+		if a.checked == list && s.o.CatchUp == nil {
 			continue
 		}
 		a.checked = list

@@ -1,7 +1,6 @@
 package tlsconfig
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"slices"
@@ -12,15 +11,15 @@ import (
 func (s *Source) Server(protocols ...string) *tls.Config {
 	outer := s.base() // speaksHTTP2 asks about its versions and suites
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		demanded, pair, pool := s.demands(hello.Context()), s.certificate(), s.authorities()
+		pair, pool := s.certificate(), s.authorities()
 		if s.o.Anonymous != "" && slices.Contains(hello.SupportedProtos, s.o.Anonymous) {
 			anonymous := s.newServing(pair, pool, false, []string{"http/1.1"}).all
 			anonymous.SessionTicketsDisabled = true
 			return anonymous, nil
 		}
 		c := s.serving.Load()
-		if c == nil || c.pair != pair || c.pool != pool || c.demanded != demanded {
-			c = s.newServing(pair, pool, demanded, protocols)
+		if c == nil || c.pair != pair || c.pool != pool {
+			c = s.newServing(pair, pool, s.o.ClientCertAuth, protocols)
 			s.serving.Store(c)
 		}
 		if slices.Contains(hello.SupportedProtos, "h2") && !speaksHTTP2(hello, pair) {
@@ -29,11 +28,6 @@ func (s *Source) Server(protocols ...string) *tls.Config {
 		return s.noting(c.all, hello), nil
 	}
 	return outer
-}
-
-// demands reports whether a client has to show a certificate now.
-func (s *Source) demands(ctx context.Context) bool {
-	return s.o.ClientCertAuth || s.o.Demand != nil && s.o.Demand(ctx)
 }
 
 func (s *Source) newServing(pair *tls.Certificate, pool *x509.CertPool, demanded bool, protocols []string) *serving {
@@ -48,7 +42,7 @@ func (s *Source) newServing(pair *tls.Certificate, pool *x509.CertPool, demanded
 	}
 	plain := c.Clone()
 	plain.NextProtos = slices.DeleteFunc(slices.Clone(protocols), func(p string) bool { return p == "h2" })
-	return &serving{pair: pair, pool: pool, demanded: demanded, all: c, plain: plain}
+	return &serving{pair: pair, pool: pool, all: c, plain: plain}
 }
 
 // http2Suites are those of TLS 1.2 that HTTP/2 does not forbid (RFC 9113, appendix A), as far as Go has them. Go prefers them to

@@ -26,10 +26,8 @@ type Options struct {
 	CertFile, KeyFile     string // both or neither; without them there is no TLS on the port
 	TrustedCAFile, CAFile string // bundles, the second by its deprecated flag; without any: the system's authorities
 	ClientCertAuth        bool   // who connects has to show a certificate
-	// Demand is asked at each handshake whether a certificate is demanded although ClientCertAuth is not set; nil: never.
-	Demand func(context.Context) bool
 	// CheckAddress is asked at each handshake whether a certificate counts only from the addresses that it names; nil: never.
-	CheckAddress func(context.Context) bool
+	CheckAddress func() bool
 
 	MadeUp *MadeUp // where the port's certificate is made up, instead of CertFile and KeyFile; nil: it is not
 	// Both or neither: the certificate for connections that are made, if it is not the port's.
@@ -85,7 +83,6 @@ type Source struct {
 type serving struct {
 	pair       *tls.Certificate
 	pool       *x509.CertPool
-	demanded   bool
 	all, plain *tls.Config
 }
 

@@ -15,24 +15,19 @@ func (r Restriction) DefaultCommand() store.Command {
 	return store.Command{Method: store.MethodPut, Path: string(r), Val: byDefault}
 }
 
-// ApplyDefaults makes each port with a CA demand certificates if the cluster is new, as etcd 3 does.
-// Any other cluster may have clients or members without a certificate. The member must have caught
-// up. The caller records the returned restrictions before the member publishes its attributes.
+// ApplyDefaults notes which ports demand certificates for their CA alone, if the cluster is new. A
+// cluster is new until one of its members has started, so a restored cluster is new too. The member
+// must have caught up. The caller records the returned restrictions before the member publishes its
+// attributes.
 func (g *Guard) ApplyDefaults() []Restriction {
 	v := g.o.Member.View()
-	if !isNew(v) {
+	if slices.ContainsFunc(v.Members(), store.Member.Started) {
 		return nil
 	}
-	all := slices.DeleteFunc(g.ofCAs(), g.waives)
+	// A restored cluster may have a restriction from etcd, which must not become one that flags can waive.
+	all := slices.DeleteFunc(g.ofCAs(), func(r Restriction) bool { return g.waives(r) || g.Restricts(v, r) })
 	g.inherited.Store(&all)
 	return all
-}
-
-// isNew reports whether a cluster has never served. The members of a restored cluster have not
-// started either, but that cluster has data.
-func isNew(v *store.View) bool {
-	hasData := v.V3 || HasV2Keys(v)
-	return !hasData && !slices.ContainsFunc(v.Members(), store.Member.Started)
 }
 
 // ofCAs returns the restrictions that etcd 3 derives from this member's CA files.

@@ -18,9 +18,10 @@ type Restriction string
 const (
 	// NoV2 turns the v2 API off on members that are not given --enable-v2.
 	NoV2 Restriction = records + "/no_v2"
-	// ClientCertificates makes --trusted-ca-file demand certificates.
+	// ClientCertificates says that --trusted-ca-file demands certificates. A port follows only its flags,
+	// but a member whose flags contradict this record exits, and 1.13 and earlier follow the record.
 	ClientCertificates Restriction = records + "/client_certificates"
-	// PeerCertificates makes --peer-trusted-ca-file demand certificates.
+	// PeerCertificates says the same of --peer-trusted-ca-file.
 	PeerCertificates Restriction = records + "/peer_certificates"
 	// PeerAddresses makes a peer's certificate count only from the addresses that it names.
 	PeerAddresses Restriction = records + "/peer_addresses"

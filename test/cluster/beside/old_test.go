@@ -354,11 +354,13 @@ func TestV3AtAnOldEtcdDuringTheMove(t *testing.T) {
 	})
 }
 
-// TestOldEtcdWithCAAlone: these versions demand no certificate for a CA alone, and neither does Pando.
+// TestOldEtcdWithCAAlone: these versions demand no certificate for a CA alone, so Pando needs the flags
+// that waive it.
 func TestOldEtcdWithCAAlone(t *testing.T) {
 	ca := certs.NewAuthority(t, "ca")
 	own := ca.Sign(t, certs.Leaf{Name: "member"})
-	args := slices.Concat(own.Flags("--trusted-ca-file", ca.File), own.PeerFlags("--peer-trusted-ca-file", ca.File))
+	args := slices.Concat(own.Flags("--trusted-ca-file", ca.File), own.PeerFlags("--peer-trusted-ca-file", ca.File),
+		[]string{"--client-cert-auth=false", "--peer-client-cert-auth=false"})
 	strangers := &tls.Config{RootCAs: ca.Client().RootCAs}
 	withOld(t, cluster.Options{Size: 2, TLS: strangers, PeerTLS: true, Args: args}, func(t *testing.T, g *rig) {
 		run(t, 0, "migrate check --ca-file "+ca.File+" --endpoints "+g.Members()[0].Endpoint, "can move live")

@@ -96,6 +96,8 @@ func TestPeerCertificateForServersOnly(t *testing.T) {
 	check = append(check, m.peerTLS(t)...)
 	clitest.Says(t, 1, check, "Pando refuses", "key usage")
 	clitest.Says(t, 0, append(check, "--peer-client-cert-auth=false"), "can move live")
+	caAlone := slices.DeleteFunc(check, func(word string) bool { return word == "--peer-client-cert-auth" })
+	clitest.Says(t, 1, caAlone, "key usage", "Set --peer-client-cert-auth=true")
 }
 
 // The server does not refuse, because a stopped move from etcd 3.3 has no limits.

@@ -93,12 +93,12 @@ func TestUpgradeAndDowngradeLockNobodyOut(t *testing.T) {
 	ca := certs.NewAuthority(t, "ca")
 	pair := ca.Sign(t, certs.Leaf{Name: "nobody"})
 	ofServers := ca.Sign(t, certs.Leaf{Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
-	caAlone := slices.Concat(ofServers.Flags("--trusted-ca-file", ca.File), ofServers.PeerFlags("--peer-trusted-ca-file", ca.File))
+	caAlone := slices.Concat(ofServers.Flags("--trusted-ca-file", ca.File), ofServers.PeerFlags("--peer-trusted-ca-file", ca.File), waived)
 
 	for name, o := range map[string]cluster.Options{
 		"without TLS": {},
 		// Neither a client nor a member nor the proxy has a certificate for client authentication.
-		"with CA files alone":        {TLS: ca.Client(), PeerTLS: true, Args: caAlone},
+		"with waived certificates":   {TLS: ca.Client(), PeerTLS: true, Args: caAlone},
 		"with demanded certificates": {TLS: ca.Client(pair), PeerTLS: true, Args: ca.MutualFlags(pair)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -119,9 +119,42 @@ func TestUpgradeAndDowngradeLockNobodyOut(t *testing.T) {
 }
 
 func TestDowngradeOfANewClusterKeepsDemandingCertificates(t *testing.T) {
-	p := newCAPorts(t)
-	g := p.start()
-	g.ok(nil, g.Stop())
-	p.Binary = server.LastRelease(t)
-	p.admitStrangers(p.start().Server, false, false)
+	for _, version := range []string{server.LastVersion(), "1.12.0"} {
+		t.Run(version, func(t *testing.T) {
+			p, older := newCAPorts(t), server.Release(t, version)
+			g := p.start()
+			g.ok(nil, g.Stop())
+			p.Binary = older
+			p.admitStrangers(p.start().Server, false, false)
+		})
+	}
+}
+
+func TestUpgradeAndDowngradeOpenNoPort(t *testing.T) {
+	p, older := newCAPorts(t), cluster.Binary{Path: server.LastRelease(t)}
+	c := cluster.Start(t, cluster.Options{Size: 3, TLS: p.TLS, PeerTLS: true, Direct: true, Insist: true, Args: p.flags, Binary: older})
+	for _, binary := range []cluster.Binary{{}, older} {
+		for _, m := range c.Members() {
+			m.Stop()
+			m.Become(binary)
+			m.Start()
+			m.MustPut("/a", m.Name)
+			p.admitStrangers(m.Process(), false, false)
+		}
+	}
+}
+
+// The other members of an open cluster keep serving while the upgraded member waits for its flags.
+func TestUpgradeOfAnOpenClusterNeedsTheFlags(t *testing.T) {
+	p, older := newCAPorts(t), cluster.Binary{Path: server.LastRelease(t)}
+	c := cluster.New(t, cluster.Options{Size: 3, TLS: p.TLS, PeerTLS: true, Direct: true, Insist: true, Args: p.flags, Binary: older})
+	c.StartAll(waived...)
+	first, second := c.Members()[0], c.Members()[1]
+	first.Stop()
+	first.Become(cluster.Binary{})
+	first.Launch()
+	first.Process().Exits(t, 1, setClientFlag, setPeerFlag)
+	second.MustPut("/a", "1")
+	first.Start("--client-cert-auth=true", "--peer-client-cert-auth=false")
+	p.admitStrangers(first.Process(), false, true)
 }
