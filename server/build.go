@@ -437,6 +437,7 @@ func (p *parts) serve() {
 	p.run(p.awaitConnection)
 	p.run(p.announceStart)
 	p.run(p.member.SettleMemberList)
+	p.run(p.recheckWatches)
 	p.run(p.watchEngine)
 	p.run(p.watchDisks)
 	p.run(func(ctx context.Context) { p.check(p.open(ctx)) })

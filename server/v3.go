@@ -23,6 +23,7 @@ type v3Server interface {
 	etcd3.Leases
 	status.V3
 	OwnUsers() v3.OwnUsers
+	RecheckWatches()
 	NoSpaceAlarm() bool
 	CorruptAlarm() bool
 	Drain(context.Context)

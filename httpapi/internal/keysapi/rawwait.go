@@ -117,7 +117,9 @@ func (k *keyWait) answerIfDue(w http.ResponseWriter, wake func()) (done bool) {
 	case k.server.Led().Err() != nil:
 		err = errNoLeader
 	case !k.expired.Load():
-		return false
+		if err = k.checkRights(w); err == nil { // a change of the rules wakes the wait, too
+			return false
+		}
 	}
 	k.CORS.Allow(w.Header(), int(k.origin), true)
 	k.SetDate(w)
@@ -207,5 +209,6 @@ func (k *keyWait) checkRights(w http.ResponseWriter) error {
 	}
 	willWait(w)
 	k.permit.who.NoWait = false
+	defer func() { k.permit.who.NoWait = true }()
 	return k.permit.renew(k.Handler)
 }

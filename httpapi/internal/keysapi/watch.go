@@ -199,6 +199,9 @@ func (wr *watchResponse) writeEvents(w http.ResponseWriter) (done bool) {
 		if e != nil && wr.withholds(w, e) {
 			err = auth.ErrDenied
 		}
+		if e == nil && err == nil && wr.permit != nil { // a change of the rules wakes the watch, too
+			err = wr.permit.renew(wr.Handler)
+		}
 		switch {
 		case err != nil && wr.stream:
 			return true // the stream ends after a complete line, and the client asks again

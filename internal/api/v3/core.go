@@ -61,6 +61,8 @@ type core struct {
 	lines   logging.Limiter // of warnSeldom
 	life    context.Context // of what the member does by itself; ends when a stop begins
 	wg      sync.WaitGroup  // Close waits for it
+
+	rechecks rechecks
 }
 
 // warnSeldom logs a warning that clients can cause at any rate.

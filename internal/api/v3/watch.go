@@ -109,7 +109,7 @@ func (w *watches) receive() error {
 func (w *watches) serve(broken <-chan error) error {
 	progress := time.NewTicker(w.s.options.ProgressInterval)
 	defer progress.Stop()
-	opened := w.s.db.Opened()
+	opened, recheck := w.s.db.Opened(), w.s.rechecks.next()
 	for {
 		var err error
 		fresh, kept := w.feed.next()
@@ -131,6 +131,9 @@ func (w *watches) serve(broken <-chan error) error {
 			err = w.tell(w.feed.pop())
 		case <-w.feed.historyDue():
 			err = w.catchUp()
+		case <-recheck:
+			recheck = w.s.rechecks.next()
+			err = w.recheck()
 		case <-w.ask:
 			w.askProgress()
 		case <-progress.C:

@@ -68,10 +68,7 @@ func (w *watches) tell(u update) error {
 		w.logRefusal(watch.key, rpctypes.ErrGRPCCompacted)
 	}
 	if err := w.s.authorizer.maySee(w.stream.Context(), watch, u.Events); err != nil {
-		w.remove(watch)
-		w.logRefusal(watch.key, err)
-		r.Canceled, r.CancelReason = true, err.Error()
-		return w.send(r)
+		return w.refuse(watch, r, err)
 	}
 	watch.quiet = watch.quiet && len(u.Events) == 0
 	if field := w.encoded(u); field != nil {
