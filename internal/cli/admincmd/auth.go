@@ -15,42 +15,65 @@ import (
 
 // AuthEnable turns authentication on in one API.
 func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
-	if s.Etcdctl && len(words) == 0 {
-		return enableAsEtcdctl(ctx, s)
-	}
-	return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c keyspace.Accounts) error {
-		if s.V3 { // v3 has no guest
+	if s.V3 { // v3 has no guest
+		return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c keyspace.Accounts) error {
 			return acknowledge(s.Console, c.EnableAuth(ctx), authEnabled)
-		}
-		return acknowledge(s.Console, enableWithoutGuests(ctx, s.Console, c), authEnabled)
+		})
+	}
+	if err := noWords(words); err != nil {
+		return err
+	}
+	c, err := s.NewClient()
+	if err != nil {
+		return err
+	}
+	return s.WithSpaceOf(ctx, c, true, session.Target{Key: keyspace.Root, Auth: true}, func(keyspace.Space) error {
+		return enableV2(ctx, s, c)
 	})
 }
 
 const authEnabled = "Authentication Enabled"
 
-// enableAsEtcdctl switches v2's passwords on, with etcd's role guest. Without ETCDCTL_API, the command
-// means v3 in etcdctl 3.4 and later, so it must not succeed while the v3 keys stay open.
-func enableAsEtcdctl(ctx context.Context, s *session.Session) error {
-	const advice = "To protect the v3 keys, run `user add root` and `auth enable` with ETCDCTL_API=3"
-	c, err := s.Connect(ctx)
-	if err != nil {
-		return err
+// enableV2 switches v2's passwords on. Without ETCDCTL_API=2, the user may mean all keys, as with
+// etcdctl 3.4 and later. So the command is refused if it would protect none.
+func enableV2(ctx context.Context, s *session.Session, c *client.Client) error {
+	advice := "To protect the v3 keys, run `user add root` and `auth enable` with --v3"
+	if s.Etcdctl {
+		advice = "To protect the v3 keys, run `user add root` and `auth enable` with ETCDCTL_API=3"
 	}
+	meansV2 := os.Getenv("ETCDCTL_API") == "2"
 	openV3, usesV2 := s.OpenKeys(ctx, c) // afterwards, a shared directory would make the server refuse this check
-	mayMeanV3 := openV3 && os.Getenv("ETCDCTL_API") == ""
-	if mayMeanV3 && !usesV2 {
+	if openV3 && !usesV2 && !meansV2 {
 		return errors.New("authentication was not enabled: this command protects only the v2 API, but all keys are in v3. " +
 			advice + ". To protect only v2, set ETCDCTL_API=2")
 	}
-	if err := acknowledge(s.Console, c.EnableAuth(ctx), authEnabled); err != nil || !openV3 {
+	enable := enableWithoutGuests
+	if s.Etcdctl && meansV2 {
+		enable = enableWithEtcdsGuest
+	}
+	if err := acknowledge(s.Console, enable(ctx, s.Console, c), authEnabled); err != nil {
 		return err
 	}
-	const stillOpen = "this protects only the v2 API. Anybody can still read and write the v3 keys. " + advice + " and --user root"
-	if mayMeanV3 {
+	if !openV3 || !s.Etcdctl { // under the name pando, the session notes an open API
+		return nil
+	}
+	stillOpen := "this protects only the v2 API. Anybody can still read and write the v3 keys. " + advice + " and --user root"
+	if !meansV2 {
 		return errors.New(stillOpen)
 	}
 	fmt.Fprintln(s.Err, "note:", stillOpen)
 	return nil
+}
+
+// enableWithEtcdsGuest lets the server create a role guest that may do everything. Only a terminal
+// gets the note, because scripts expect etcd's output.
+func enableWithEtcdsGuest(ctx context.Context, con *console.Console, c keyspace.Accounts) error {
+	err := c.EnableAuth(ctx)
+	if err == nil && con.ErrIsTerminal() {
+		fmt.Fprintln(con.Err, "note: clients without a password have the role guest, which may read and write "+
+			"all keys unless you have changed it. To keep them out: etcdctl --username root role remove guest")
+	}
+	return err
 }
 
 // enableWithoutGuests switches v2's passwords on, and says what clients without a password may do.

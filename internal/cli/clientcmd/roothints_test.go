@@ -54,7 +54,7 @@ func TestRootsCertificateGetsNotesAboutV2(t *testing.T) {
 func TestCheckForV3KeysLeavesNoRefusalInTheHistory(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--bcrypt-cost=4"}})
-	clitest.Run(t, s, "share /app", "set --v3 /own/k 1", "user add root:pw", "auth enable")
+	clitest.Run(t, s, "share /app", "set /k 1", "set --v3 /own/k 1", "user add root:pw", "auth enable")
 	server.Until(t, "the note", func() bool {
 		_, said, _ := clitest.Try(t, s.Endpoint, "-u root:pw export /")
 		return strings.Contains(said, "the v3 API has keys at /")
