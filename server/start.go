@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"sync"
 
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/api/ports"
 	"pando/internal/cluster/start/bootstrap"
 	"pando/internal/cluster/start/discovery"
 	"pando/internal/host"
@@ -93,11 +91,4 @@ func startPrepared(begin *bootstrap.Start, o Options) (Process, error) {
 		bootstrap.ExplainDiscovery(cfg, log, err)
 	}
 	return p, err
-}
-
-// OwnClient makes an HTTP client for requests to the server on this machine that has the same configuration: whoever answers there
-// is taken for it, whatever name its certificate is for, and is shown that certificate. at is one of the addresses that are
-// listened on.
-func OwnClient(cfg *config.Config, at config.Listen) (*http.Client, error) {
-	return ports.OwnClient(cfg, at)
 }
