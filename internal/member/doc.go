@@ -31,9 +31,11 @@
 //	outcome       errors and timing of requests
 //	refusals      logs the requests that either API refuses
 //	founding      the mark that tells two clusters with one ID apart
-//	address       where a self-managed member is now
-//	links         the connections to the other members
-//	changes       changes of the membership
+//	peerconn      the connections to the other members
+//	membership    changes of the member list, and where a self-managed member is now
+//	leaderless    tells both APIs that there has been no leader for long
+//	health        the findings that health checks show
+//	verdict       the result of comparing the members' data, and its file
 //	housekeeping  what a member writes by itself: its record, and the expiry of keys
 //	clock         the agreed time, by which TTLs are counted
 //	v3gate        whether the v3 API is open, and the entry that opens it

@@ -28,5 +28,4 @@
 //	judge.go     what follows from the reports
 //	damage.go    a database that is damaged, whatever the others say
 //	file.go      the stored verdict
-//	verdict/     the result, and its file in the data directory
 package consistency
