@@ -50,9 +50,9 @@ var (
 	_ httpserver.Conn         = (*limitedConn)(nil)
 	_ httpapi.Conn            = (*limitedConn)(nil)
 	_ httpconn.ClosedTeller   = (*limitedConn)(nil)
-	_ httpserver.Conn         = (*frontConn)(nil)
-	_ httpapi.Conn            = (*frontConn)(nil)
-	_ httpserver.Revocable    = (*frontConn)(nil)
+	_ httpserver.Conn         = (*secureHTTP1Conn)(nil)
+	_ httpapi.Conn            = (*secureHTTP1Conn)(nil)
+	_ httpserver.Revocable    = (*secureHTTP1Conn)(nil)
 	_ grpcserver.Secure       = secureRPCConn{}
 )
 
@@ -82,7 +82,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 		p.serve(&p.clients, "client", server)
 		return
 	}
-	p.front = httpserver.New(instantReads{h, member.Opened()}, httpserver.Options{
+	p.ownServer = httpserver.New(instantReads{h, member.Opened()}, httpserver.Options{
 		HeaderTimeout: c.limits.HeaderTimeout, IdleTimeout: c.limits.IdleTimeout, BodyTimeout: bodyTimeout,
 		HeaderBytes: c.limits.HeaderBytes, Logger: apiLog,
 		Held: member.Drive, Elsewhere: lastsLong,
@@ -91,7 +91,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 				!member.MayWait(strings.TrimPrefix(r.URL.Path, "/v2/keys"), r.Method == http.MethodDelete)
 		},
 	})
-	var others net.Listener = wrongSchemes{p.front.Others(), p}
+	var others net.Listener = wrongSchemes{p.ownServer.Others(), p}
 	if rpc != nil {
 		c.limits.Streams = p.cfg.Limits.RPCStreams // a connection learns its limit before it shows whether it speaks gRPC
 		c.toRPC, c.anyPings, c.sniffed = httpserver.NewInbox(), httpserver.NewInbox(), httpserver.NewInbox()
@@ -116,7 +116,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 		case l.onlyRPC:
 			p.accept(server.Serve, sorter{l.Listener, c.handOverRPC, true})
 		default:
-			p.accept(p.front.Serve, l.Listener)
+			p.accept(p.ownServer.Serve, l.Listener)
 		}
 	}
 	p.serveMetrics(api)

@@ -56,7 +56,7 @@ type Ports struct {
 	strays    logging.Limiter
 
 	clients, peers, metrics port
-	front                   *httpserver.Server // nil until ServeClients
+	ownServer               *httpserver.Server // nil until ServeClients
 
 	life   context.Context
 	cancel context.CancelFunc
@@ -180,8 +180,8 @@ func (p *Ports) accept(serve func(net.Listener) error, from net.Listener) {
 // ShutdownClients closes the client and metrics ports. It waits for their requests until ctx ends.
 // The caller has ended the watches, and drains its RPC server meanwhile.
 func (p *Ports) ShutdownClients(ctx context.Context) {
-	if p.front != nil {
-		p.front.Shutdown(ctx)
+	if p.ownServer != nil {
+		p.ownServer.Shutdown(ctx)
 	}
 	p.clients.shutdown(ctx)
 	p.metrics.shutdown(ctx)
@@ -201,8 +201,8 @@ func (at *port) shutdown(ctx context.Context) {
 // Close waits for the ports' goroutines, some of which run handlers, and releases the sockets.
 func (p *Ports) Close() {
 	p.cancel()
-	if p.front != nil {
-		p.front.Wait()
+	if p.ownServer != nil {
+		p.ownServer.Wait()
 	}
 	p.wg.Wait()
 	p.unbind()

@@ -27,7 +27,7 @@ type securePort struct {
 	port   *clientPort
 	config *tls.Config
 	// Connections on their way to package httpserver, and to net/http as they are.
-	toFront, toHTTP *httpserver.Inbox
+	toOwnServer, toHTTP *httpserver.Inbox
 }
 
 // serveSecure begins to serve a TLS listener. server is the net/http that belongs to it.
@@ -38,8 +38,8 @@ func (p *clientPort) serveSecure(l listener, server *http.Server) {
 		hello.Conn.(*limitedConn).offersHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
 		return choose(hello)
 	}
-	s := &securePort{listener: l, port: p, config: config, toFront: httpserver.NewInbox(), toHTTP: httpserver.NewInbox()}
-	p.accept(p.front.Serve, s.toFront)
+	s := &securePort{listener: l, port: p, config: config, toOwnServer: httpserver.NewInbox(), toHTTP: httpserver.NewInbox()}
+	p.accept(p.ownServer.Serve, s.toOwnServer)
 	p.accept(server.Serve, s)
 	p.accept(server.Serve, s.toHTTP)
 }
@@ -80,7 +80,7 @@ func (p *securePort) route(conn *tls.Conn, below *limitedConn) {
 		p.toHTTP.HandOver(conn)
 	default:
 		below.head.Close() // httpserver bounds heads itself
-		p.toFront.HandOver(&frontConn{Secured: below.wire.Secure(conn), below: below, head: below.heads.New()})
+		p.toOwnServer.HandOver(&secureHTTP1Conn{Secured: below.wire.Secure(conn), below: below, head: below.heads.New()})
 	}
 }
 
@@ -170,8 +170,8 @@ func (p *clientPort) serveSniffed(h http.Handler) {
 	p.accept(port.Serve, p.sniffed)
 }
 
-// frontConn is HTTP/1.1 over TLS, as package httpserver takes it. Its own methods are for net/http.
-type frontConn struct {
+// secureHTTP1Conn is HTTP/1.1 over TLS, as package httpserver takes it. Its own methods are for net/http.
+type secureHTTP1Conn struct {
 	*socket.Secured
 	below  *limitedConn
 	head   *httpapi.Head
@@ -179,25 +179,25 @@ type frontConn struct {
 }
 
 // NetConn implements httpserver.Conn.
-func (c *frontConn) NetConn() net.Conn { return c.Secured }
+func (c *secureHTTP1Conn) NetConn() net.Conn { return c.Secured }
 
 // OnClose implements httpserver.Revocable.
-func (c *frontConn) OnClose(tell func()) { c.below.onClose.Store(&tell) }
+func (c *secureHTTP1Conn) OnClose(tell func()) { c.below.onClose.Store(&tell) }
 
 // Unread implements httpserver.Conn.
-func (c *frontConn) Unread(b []byte) {
+func (c *secureHTTP1Conn) Unread(b []byte) {
 	c.unread = b
 	c.below.onClose.Store(nil)
 }
 
 // Refused implements httpapi.Conn and httpserver.Conn.
-func (c *frontConn) Refused() bool { return false }
+func (c *secureHTTP1Conn) Refused() bool { return false }
 
 // Head implements httpapi.Conn.
-func (c *frontConn) Head() *httpapi.Head { return c.head }
+func (c *secureHTTP1Conn) Head() *httpapi.Head { return c.head }
 
 // Read meters what a request's head takes.
-func (c *frontConn) Read(p []byte) (int, error) {
+func (c *secureHTTP1Conn) Read(p []byte) (int, error) {
 	n, err := c.unread.read(c.Secured, p)
 	if refused := c.head.Count(p[:n]); refused != nil {
 		return 0, refused
@@ -206,7 +206,7 @@ func (c *frontConn) Read(p []byte) (int, error) {
 }
 
 // Close implements net.Conn.
-func (c *frontConn) Close() error {
+func (c *secureHTTP1Conn) Close() error {
 	c.head.Close()
 	return c.Secured.Close()
 }
@@ -218,7 +218,7 @@ func socketOf(c net.Conn) *limitedConn {
 		c = layer.NetConn()
 	case *secureConn:
 		return layer.below
-	case *frontConn:
+	case *secureHTTP1Conn:
 		return layer.below
 	}
 	return c.(*limitedConn)
