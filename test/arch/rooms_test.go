@@ -27,7 +27,6 @@ var rooms = map[string]map[string][]string{
 
 		"session": {"console", "exit", "flags", "keyspace", "undo", "v3conn"},
 		"console": {"keyspace"},
-		"flags":   {"undo"},
 		"exit":    {"v3conn"},
 
 		"bench":    {"flags"},

@@ -273,7 +273,7 @@ func Names() (names []string) {
 func withAt(define definition) definition {
 	return func(f *flags.Set) session.Action {
 		var at *undo.Moment
-		f.Moment(&at, "at", "Read the past: an `index` or revision, a time (21:30), or an age (10m).")
+		undo.MomentVar(f.FlagSet, &at, "at", "Read the past: an `index` or revision, a time (21:30), or an age (10m).")
 		do := define(f)
 		return func(ctx context.Context, s *session.Session, words []string) error {
 			// A pipe gets the bytes that it got at that moment.

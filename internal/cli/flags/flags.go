@@ -13,7 +13,6 @@ import (
 	"time"
 
 	durations "pando/config/duration"
-	"pando/internal/cli/undo"
 )
 
 // Set holds the flags of one command, with a second name for some of them.
@@ -160,13 +159,4 @@ func (f *Set) Inherited(name string) bool { return slices.Contains(f.inherited, 
 func Name(word string) string {
 	name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
 	return name
-}
-
-// Moment defines a flag that takes an index, a time, or a while ago.
-func (f *Set) Moment(to **undo.Moment, name, usage string) {
-	f.Func(name, usage, func(text string) error {
-		m, err := undo.ParseMoment(text, time.Now())
-		*to = &m
-		return err
-	})
 }

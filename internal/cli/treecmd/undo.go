@@ -40,9 +40,9 @@ type undoing struct {
 // Undo puts a directory back as it was, after it has shown the changes.
 func Undo(f *flags.Set) session.Action {
 	var u undoing
-	f.Moment(&u.before, "before",
+	undo.MomentVar(f.FlagSet, &u.before, "before",
 		"Go back to just before the change with this `index` (with --v3: revision), which history prints.")
-	f.Moment(&u.to, "to", "Go back to a `time` such as 21:30, or by a while, such as 10m.")
+	undo.MomentVar(f.FlagSet, &u.to, "to", "Go back to a `time` such as 21:30, or by a while, such as 10m.")
 	f.StringVar(&u.from, "from", "", "Go back to what a backup `file` has, or a backup URL: its latest state, or that of --to.")
 	u.source.DefineKey(f)
 	f.BoolVar(&u.yes, "yes", false, "Do not ask.")

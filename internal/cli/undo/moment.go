@@ -3,6 +3,7 @@ package undo
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -19,6 +20,15 @@ type Moment struct {
 	Index *uint64
 	Time  time.Time
 	Ago   time.Duration
+}
+
+// MomentVar defines a flag that takes an index, a time, or a while ago.
+func MomentVar(f *flag.FlagSet, to **Moment, name, usage string) {
+	f.Func(name, usage, func(text string) error {
+		m, err := ParseMoment(text, time.Now())
+		*to = &m
+		return err
+	})
 }
 
 var errMoment = errors.New(`must be an index, a time such as 21:30 or "2026-12-25 21:30", or a while such as 10m`)
