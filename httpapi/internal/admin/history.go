@@ -16,6 +16,7 @@ import (
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/internal/monitoring/audit"
+	"pando/internal/monitoring/safejson"
 	"pando/internal/security/access"
 	"pando/internal/security/traffic"
 )
@@ -42,7 +43,7 @@ func (h *History) ServeTop(w http.ResponseWriter, r *http.Request) error {
 	}
 	loads, gaps := h.Cluster.Top(r.Context())
 	w.Header()["Content-Type"] = wire.TypeJSON
-	text := audit.AppendJSON([]byte(`{"clients":`), loads)
+	text := safejson.Append([]byte(`{"clients":`), loads)
 	_, _ = w.Write(append(appendGaps(text, gaps), "}\n"...)) // a client that has gone needs nothing
 	return nil
 }
@@ -84,7 +85,7 @@ func warningsQuery(values url.Values) (since string, member uint64, err error) {
 }
 
 func appendGaps(text []byte, gaps []audit.Gap) []byte {
-	return audit.AppendJSON(append(text, `,"gaps":`...), append([]audit.Gap{}, gaps...))
+	return safejson.Append(append(text, `,"gaps":`...), append([]audit.Gap{}, gaps...))
 }
 
 // ServeRecords sends the records of all members that match a query, in bounded memory.
@@ -174,7 +175,7 @@ func (l *lineList) write(line audit.Line) (err error) {
 	if l.begun {
 		l.text = append(l.text, ',')
 	}
-	l.text, l.begun = audit.AppendJSON(append(l.text, '\n'), line), true
+	l.text, l.begun = safejson.Append(append(l.text, '\n'), line), true
 	if len(l.text) >= wire.ChunkSize {
 		_, err = l.out.Write(l.text)
 		l.text = l.text[:0]

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"pando/internal/monitoring/audit"
+	"pando/internal/monitoring/safejson"
 )
 
 // This file has the flag --output of all commands. A command passes each result to Format.Print,
@@ -49,7 +49,7 @@ func (f Format) Println(to io.Writer, value any, text string) error {
 
 // WriteJSON writes one line, which has no character that a terminal obeys.
 func WriteJSON(to io.Writer, value any) error {
-	_, err := to.Write(append(audit.AppendJSON(nil, value), '\n'))
+	_, err := to.Write(append(safejson.Append(nil, value), '\n'))
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"pando/internal/monitoring/safejson"
 	"pando/internal/network/peer"
 	"pando/internal/security/traffic"
 	"pando/internal/wait"
@@ -150,7 +151,7 @@ func (c *Cluster) answer(ctx context.Context, q question) (a answer) {
 func fitting[T any](items []T) int {
 	size := 0
 	for i, item := range items {
-		size += len(AppendJSON(nil, item)) + 1
+		size += len(safejson.Append(nil, item)) + 1
 		if size > listBytes {
 			return i
 		}

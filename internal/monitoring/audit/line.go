@@ -1,12 +1,8 @@
 package audit
 
 import (
-	"encoding/json"
-	"fmt"
 	"strconv"
 	"time"
-	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"pando/internal/security/traffic"
@@ -63,22 +59,6 @@ func unlessText(key string) []byte {
 		return nil
 	}
 	return []byte(key)
-}
-
-// AppendJSON appends a value, such as a Line, in JSON that is safe to show. Beyond what JSON demands,
-// it escapes markup and all characters that a terminal would not print.
-func AppendJSON(b []byte, value any) []byte {
-	text, _ := json.Marshal(value) // callers pass strings, numbers and times
-	for _, c := range string(text) {
-		if unicode.IsPrint(c) {
-			b = utf8.AppendRune(b, c)
-			continue
-		}
-		for _, unit := range utf16.AppendRune(nil, c) {
-			b = fmt.Appendf(b, `\u%04x`, unit)
-		}
-	}
-	return b
 }
 
 // nameOf is what a Line calls a member.

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
+	"pando/internal/monitoring/safejson"
 	"pando/internal/wait"
 )
 
@@ -185,7 +186,7 @@ func (s *stream) writes(r *Record) bool {
 func (s *stream) lines(text []byte, blocks []block, gap bool) []byte {
 	if gap {
 		notice := Line{Time: time.Now().UTC(), Action: "gap", Member: s.name, Detail: "lines were left out: this file was blocked"}
-		text = append(AppendJSON(text, notice), '\n')
+		text = append(safejson.Append(text, notice), '\n')
 	}
 	var own []Record
 	for _, b := range blocks {
@@ -198,7 +199,7 @@ func (s *stream) lines(text []byte, blocks []block, gap bool) []byte {
 	}
 	slices.SortFunc(own, func(a, b Record) int { return a.compare(b.Position) })
 	for _, r := range own {
-		text = append(AppendJSON(text, r.line(s.name)), '\n')
+		text = append(safejson.Append(text, r.line(s.name)), '\n')
 	}
 	return text
 }
