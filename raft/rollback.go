@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
-
-	"pando/internal/host/datadir"
 )
 
 // A disk that was rolled back has a whole log which lacks entries that its member has acknowledged.
@@ -153,7 +151,16 @@ func (g *logChecks) checkSnapshot(m *raftpb.Message) bool {
 }
 
 func (g *logChecks) stopForked(m *raftpb.Message, ours logEnd) {
-	g.unfit = datadir.Forked(m.GetFrom(), ours.index, ours.term)
+	g.unfit = Forked(m.GetFrom(), ours.index, ours.term)
+}
+
+// Forked is the error of a member that has an entry which its leader should have, and lacks. That is
+// no damage, and no repair applies.
+func Forked(leader, index, term uint64) error {
+	return fmt.Errorf("the logs have forked: the leader %x lacks this member's entry %d of term %d. "+
+		"Disks were rolled back, and each side may have writes that the other lacks, so keep a copy of every data directory. "+
+		"To go on with the leader's data, move this directory aside and replace the member. "+
+		"To go on with this member's, stop the others and start it with --force-new-cluster", leader, index, term)
 }
 
 // How many election timeouts a cautious member waits for a silent voter, and for the campaign of

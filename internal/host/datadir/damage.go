@@ -2,7 +2,6 @@ package datadir
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"syscall"
 )
@@ -73,12 +72,3 @@ func moved(dir, to string) error {
 
 // ErrNotInPlace is why a member refuses writes while its next start would not find them.
 var ErrNotInPlace = errors.New("the files of this member are not in its data directory")
-
-// Forked is the error of a member that has an entry which its leader should have, and lacks. That is
-// no damage, and no repair applies.
-func Forked(leader, index, term uint64) error {
-	return fmt.Errorf("the logs have forked: the leader %x lacks this member's entry %d of term %d. "+
-		"Disks were rolled back, and each side may have writes that the other lacks, so keep a copy of every data directory. "+
-		"To go on with the leader's data, move this directory aside and replace the member. "+
-		"To go on with this member's, stop the others and start it with --force-new-cluster", leader, index, term)
-}

@@ -25,12 +25,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/host/datadir"
 	"pando/internal/host/diskspace"
 	"pando/internal/host/fsys"
 	"pando/internal/network/peer"
 	"pando/internal/v3db"
 	"pando/internal/wait"
+	"pando/raft"
 	"pando/raft/wal"
 )
 
@@ -162,7 +162,7 @@ func (d *Detector) compare(ctx context.Context, leader uint64, patience time.Dur
 		}
 		theirs, err = route.Call(ctx, d.o.Peers, leader, patience, ours)
 		if err == nil && theirs.Differs {
-			err = datadir.Forked(leader, ours.Index, ours.Term)
+			err = raft.Forked(leader, ours.Index, ours.Term)
 			d.forked.Store(&err)
 			d.o.Stop(err)
 		}
