@@ -18,6 +18,7 @@ import (
 	"pando/httpapi/internal/wire"
 	"pando/internal/security/access"
 	"pando/raft"
+	"pando/snapshot"
 	"pando/store"
 	"pando/test/harness/apitest"
 	"pando/test/harness/must"
@@ -75,7 +76,7 @@ func withAllRoutes(t *testing.T, p access.Passwords) *apitest.Rig {
 		Statistics: &apitest.Statistics{Store: g.Store}, Directories: func() any { return nil }, Self: &httpapi.Self{}, Pprof: true,
 		Metrics: http.NotFoundHandler(), Page: http.NotFoundHandler(),
 		SetLogLevel: func(string) bool { return true },
-		Backup:      func() (httpapi.Backup, error) { return nil, errUnchanging },
+		Backup:      func() (snapshot.Backup, error) { return nil, errUnchanging },
 		OpenV3:      func(context.Context) error { return errUnchanging },
 	})
 	return g

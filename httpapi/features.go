@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"io"
 	"net/netip"
 	"time"
 
@@ -22,19 +21,6 @@ type Statistics interface {
 	Follower(id uint64) peerstats.Follower
 	// Operations are the store's counters.
 	Operations() store.Stats
-}
-
-// Backup is a consistent state of everything, on its way to a client as the bytes of a .snap file.
-type Backup interface {
-	// Index is the etcd index of that state.
-	Index() uint64
-	// Size is how many bytes WriteTo writes.
-	Size() int64
-	WriteTo(w io.Writer) (int64, error)
-	// Outgrown reports whether the backup has to be given up, because it keeps the v3 database from reusing space.
-	Outgrown() bool
-	// Close lets go of that state.
-	Close() error
 }
 
 // Migration is the move of a running cluster from etcd 3 to Pando.

@@ -24,6 +24,7 @@ import (
 	"pando/internal/security/budget"
 	"pando/internal/security/traffic"
 	"pando/raft"
+	"pando/snapshot"
 	"pando/store"
 	"pando/store/txn"
 )
@@ -121,7 +122,7 @@ type Options struct {
 	// name; nil: it is not served.
 	SetLogLevel func(name string) bool
 	// Backup takes a snapshot for /v2/snapshot; nil: it is not served.
-	Backup func() (Backup, error)
+	Backup func() (snapshot.Backup, error)
 	// RemoteBackups sends it to any machine while authentication is off.
 	RemoteBackups bool
 	// Past is for /v2/past; nil: it is not served.

@@ -11,6 +11,20 @@ import (
 	"pando/internal/host/fsys"
 )
 
+// Backup is a consistent state of a running member, as the bytes of a backup's file. Close lets go of
+// that state.
+type Backup interface {
+	io.WriterTo
+	io.Closer
+	// Index is the index of the v2 half.
+	Index() uint64
+	// Size is how many bytes WriteTo writes.
+	Size() int64
+	// Outgrown reports whether the backup has to be given up, because it makes the v3 database grow.
+	// It may be called while another goroutine writes or closes the backup.
+	Outgrown() bool
+}
+
 // Whole is a state on its way to somebody else, in the form of OpenWhole. Database is nil if the Stream is all there is.
 type Whole struct {
 	*Stream

@@ -3,7 +3,6 @@ package member
 import (
 	"context"
 	"errors"
-	"io"
 	"time"
 
 	"pando/eventhistory"
@@ -77,17 +76,6 @@ func (m *Member) Freeze() (view *store.View, database *v3db.Frozen) {
 	return view, database
 }
 
-// Image is a consistent state as the bytes of a backup.
-type Image interface {
-	Index() uint64 // of the v2 half
-	Size() int64
-	io.WriterTo
-	io.Closer
-	// Outgrown reports whether the image has to be given up, because it makes the database grow.
-	// It may be called while another goroutine writes or closes the image.
-	Outgrown() bool
-}
-
 type image struct {
 	snapshot.Whole
 	index    uint64
@@ -99,7 +87,7 @@ func (i *image) Outgrown() bool { return i.outgrown != nil && i.outgrown() }
 
 // Image returns the published state, and holds it until the caller closes it. Writes wait only for
 // the moment in which the database is committed. A damaged database is refused.
-func (m *Member) Image() (_ Image, err error) {
+func (m *Member) Image() (_ snapshot.Backup, err error) {
 	v, whole := m.View(), &image{}
 	if v.V3 {
 		var pages *v3db.Image

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -12,23 +11,15 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
+	"pando/snapshot"
 )
 
 // Snapshots serves /v2/snapshot.
 type Snapshots struct {
-	Take      func() (Snapshot, error)
+	Take      func() (snapshot.Backup, error)
 	Remote    bool // any machine may ask while authentication is off
 	Gate      *gate.Gate
 	ClusterID uint64
-}
-
-// Snapshot is httpapi.Backup.
-type Snapshot interface {
-	io.WriterTo
-	io.Closer
-	Index() uint64
-	Size() int64
-	Outgrown() bool
 }
 
 // unixClient is the address of all clients that come through a unix socket.

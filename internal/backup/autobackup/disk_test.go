@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pando/internal/member"
+	"pando/snapshot"
 	"pando/store"
 )
 
@@ -82,11 +82,11 @@ type watched struct {
 }
 
 type watchedImage struct {
-	member.Image
+	snapshot.Backup
 	of *watched
 }
 
-func (w *watched) Image() (member.Image, error) {
+func (w *watched) Image() (snapshot.Backup, error) {
 	w.open.Add(1)
 	image, err := w.fakeMember.Image()
 	return watchedImage{image, w}, err

@@ -7,9 +7,9 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host/fsys"
-	"pando/internal/member"
 	"pando/internal/member/verdict"
 	"pando/internal/v3db"
+	"pando/snapshot"
 	"pando/store"
 )
 
@@ -22,7 +22,7 @@ type Member interface {
 	// Freeze returns both halves of the state. The caller closes the second, unless it is nil.
 	Freeze() (*store.View, *v3db.Frozen)
 	// Image returns what `pando backup` would get now. The caller closes it.
-	Image() (member.Image, error)
+	Image() (snapshot.Backup, error)
 }
 
 // Checker compares the member's data with that of the others.

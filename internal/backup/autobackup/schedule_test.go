@@ -15,7 +15,6 @@ import (
 
 	"go.uber.org/zap/zaptest"
 
-	"pando/internal/member"
 	"pando/internal/member/verdict"
 	"pando/internal/v3db"
 	"pando/snapshot"
@@ -75,7 +74,7 @@ func (m *fakeMember) Verdict() *verdict.Verdict {
 
 func (m *fakeMember) Freeze() (*store.View, *v3db.Frozen) { return m.store.View(), &v3db.Frozen{} }
 
-func (m *fakeMember) Image() (member.Image, error) {
+func (m *fakeMember) Image() (snapshot.Backup, error) {
 	stream, err := snapshot.NewStream(snapshot.Meta{Index: 1, Term: 1}, m.store.Image())
 	if err != nil {
 		return nil, err

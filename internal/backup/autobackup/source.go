@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"pando/internal/member"
 	"pando/internal/wait"
+	"pando/snapshot"
 )
 
 // watchEvery is how often an open image is asked whether the database has outgrown it.
@@ -104,7 +104,7 @@ func (s *Source) OpenImage(ctx context.Context) (io.ReadCloser, int64, error) {
 }
 
 // send writes an image to a pipe, and closes both. The first error of the pipe is the one that counts.
-func send(ctx context.Context, image member.Image, w *io.PipeWriter) {
+func send(ctx context.Context, image snapshot.Backup, w *io.PipeWriter) {
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)

@@ -17,9 +17,9 @@ import (
 	"pando/config"
 	"pando/internal/backup"
 	"pando/internal/host/fsys"
-	"pando/internal/member"
 	"pando/internal/member/verdict"
 	"pando/raft/wal"
+	"pando/snapshot"
 	"pando/store"
 	"pando/test/harness/bucket"
 	"pando/test/harness/inprocess"
@@ -80,7 +80,7 @@ func (r *rig) Verdict() *verdict.Verdict {
 	return &verdict.Verdict{}
 }
 
-func (r *rig) Image() (member.Image, error) {
+func (r *rig) Image() (snapshot.Backup, error) {
 	if r.damaged {
 		return nil, errors.New("the database is damaged")
 	}
