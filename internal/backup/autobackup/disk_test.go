@@ -2,7 +2,6 @@ package autobackup
 
 import (
 	"context"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,7 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"pando/snapshot"
 	"pando/store"
@@ -77,8 +75,7 @@ func TestATightDiskKeepsTheLastWholeBackup(t *testing.T) {
 // watched is a member that counts its open images.
 type watched struct {
 	*fakeMember
-	open     atomic.Int32
-	outgrown atomic.Bool
+	open atomic.Int32
 }
 
 type watchedImage struct {
@@ -91,8 +88,6 @@ func (w *watched) Image() (snapshot.Backup, error) {
 	image, err := w.fakeMember.Image()
 	return watchedImage{image, w}, err
 }
-
-func (i watchedImage) Outgrown() bool { return i.of.outgrown.Load() }
 
 func (i watchedImage) Close() error {
 	i.of.open.Add(-1)
@@ -118,24 +113,6 @@ func TestADiskThatHangsHoldsUpNoStop(t *testing.T) {
 		}()
 		if s.Run(ctx); m.open.Load() != 0 {
 			t.Error("the image is still open")
-		}
-	})
-}
-
-func TestAnImageThatIsNotReadIsGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := &watched{fakeMember: newMember()}
-		s := New(options(t), m, m)
-		image, _, err := s.OpenImage(t.Context())
-		must(t, err)
-		defer image.Close()
-		m.outgrown.Store(true)
-		<-time.After(watchEvery)
-		if synctest.Wait(); m.open.Load() != 0 {
-			t.Error("the image is still open")
-		}
-		if _, err := io.ReadAll(image); !errors.Is(err, errOutgrown) {
-			t.Errorf("reading it: %v", err)
 		}
 	})
 }

@@ -19,9 +19,7 @@
 // # Files
 //
 //	schedule.go     the Schedule: when a round is due
-//	outcomes.go     the status, the log and the pause after a failure; package offsite shares them
 //	round.go        one round
-//	source.go       reading the member's state, so that a disk that hangs cannot hold it
 //	fingerprint.go  whether the data has changed
 //	series.go       the files of this member, and the record of them in the data directory
 //	room.go         leaving room for the log on a disk that it shares with backups

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"pando/internal/backup/rounds"
 	"pando/internal/wait"
 	"pando/tree"
 )
@@ -19,7 +20,7 @@ var memberRecords = []string{"members", "removed_members", "version", "tokens"}
 // fingerprint returns a number that changes with the keys, leases, users, roles and shares of either
 // API. It stays the same across restarts, elections, comparisons of members and compactions. It
 // reads no values: within one data directory, indexes and revisions stand for them.
-func fingerprint(ctx context.Context, m Member) (uint64, error) {
+func fingerprint(ctx context.Context, m rounds.Member) (uint64, error) {
 	view, database := m.Freeze()
 	if database == nil {
 		return 0, errors.New("the log is still being replayed")

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/backup"
+	"pando/internal/backup/rounds"
 	"pando/internal/host/diskspace"
 	"pando/snapshot"
 )
@@ -48,12 +49,11 @@ func (s *Schedule) inspect(ctx context.Context) (data uint64, differs bool, err 
 	if differs, err = s.Confirm(ctx); err != nil {
 		return 0, false, err
 	}
-	if err := s.hold(ctx); err != nil {
-		return 0, false, err
-	}
-	defer s.using.RUnlock()
 	// The image is taken later. A write in between costs one backup too many, never one too few.
-	data, err = fingerprint(ctx, s.member)
+	err = s.Use(ctx, func(m rounds.Member) (err error) {
+		data, err = fingerprint(ctx, m)
+		return err
+	})
 	return data, differs, err
 }
 

@@ -6,29 +6,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/backup/rounds"
 	"pando/internal/host/fsys"
-	"pando/internal/member/verdict"
-	"pando/internal/v3db"
-	"pando/snapshot"
-	"pando/store"
 )
-
-// Member is what a Schedule needs of the member that it runs in.
-type Member interface {
-	// Opened is closed when the member serves keys.
-	Opened() <-chan struct{}
-	// ReadBarrier returns nil when it has applied all that is committed.
-	ReadBarrier(ctx context.Context) error
-	// Freeze returns both halves of the state. The caller closes the second, unless it is nil.
-	Freeze() (*store.View, *v3db.Frozen)
-	// Image returns what `pando backup` would get now. The caller closes it.
-	Image() (snapshot.Backup, error)
-}
-
-// Checker compares the member's data with that of the others.
-type Checker interface {
-	Verdict() *verdict.Verdict
-}
 
 // Options configure a Schedule.
 type Options struct {
@@ -43,36 +23,37 @@ type Options struct {
 
 // Schedule makes the backups of one member.
 type Schedule struct {
-	*Source
+	*rounds.Source
+	checker  rounds.Checker
 	options  Options
-	outcomes *Outcomes
+	outcomes *rounds.Outcomes
 	log      *zap.Logger
 	freeIn   func(dir string) (int64, error) // fsys.Free
 
-	// Owned by rounds.
+	// Owned by repeat.
 	record  record
 	size    int64  // of the last image, or of the newest file
 	damaged string // the file that last failed a check
 }
 
 // New returns a Schedule that touches no file before Run.
-func New(o Options, m Member, c Checker) *Schedule {
-	outcomes := NewOutcomes("scheduled backup", o.Logger.With(zap.String("backup-dir", o.Dir)))
-	return &Schedule{Source: NewSource(m, c), options: o, outcomes: outcomes, log: o.Logger, freeIn: fsys.Free}
+func New(o Options, m rounds.Member, c rounds.Checker) *Schedule {
+	outcomes := rounds.NewOutcomes("scheduled backup", o.Logger.With(zap.String("backup-dir", o.Dir)))
+	return &Schedule{Source: rounds.NewSource(m, c), checker: c, options: o, outcomes: outcomes, log: o.Logger, freeIn: fsys.Free}
 }
 
 // Status may be called by any goroutine. It never waits for a disk.
-func (s *Schedule) Status() Status { return s.outcomes.Status() }
+func (s *Schedule) Status() rounds.Status { return s.outcomes.Status() }
 
 // Run makes backups until ctx ends. See Source.Run.
 func (s *Schedule) Run(ctx context.Context) {
-	if !s.Source.Run(ctx, s.rounds) {
+	if !s.Source.Run(ctx, s.repeat) {
 		s.log.Warn("the backups' disk does not answer, stopping without it", zap.String("backup-dir", s.options.Dir))
 	}
 }
 
-// rounds returns when ctx ends, unless a disk holds it up.
-func (s *Schedule) rounds(ctx context.Context) {
+// repeat runs the rounds. It returns when ctx ends, unless a disk holds it up.
+func (s *Schedule) repeat(ctx context.Context) {
 	next := time.NewTimer(s.resume())
 	defer next.Stop()
 	look := time.NewTicker(lookEvery)

@@ -128,7 +128,7 @@ func must(t *testing.T, err error) {
 func changeAndSave(t *testing.T, s *Schedule, rounds int) {
 	t.Helper()
 	for range rounds {
-		s.member.(*fakeMember).put("/1/k")
+		s.checker.(*fakeMember).put("/1/k")
 		must(t, s.round(t.Context()))
 	}
 }
@@ -148,7 +148,7 @@ func TestOnlyOwnFilesAreRemoved(t *testing.T) {
 	others := slices.DeleteFunc(names(t, o.Dir), func(name string) bool { return name == first })
 	must(t, os.WriteFile(filepath.Join(o.Dir, "."+first+"-123.part"), nil, 0o600))
 
-	changeAndSave(t, started(o, s.member.(*fakeMember)), 3)
+	changeAndSave(t, started(o, s.checker.(*fakeMember)), 3)
 	own := slices.DeleteFunc(names(t, o.Dir), func(name string) bool { return slices.Contains(others, name) })
 	if len(own) != 2 || !strings.HasSuffix(own[0], "-000003.snap") || len(names(t, o.Dir)) != 8 {
 		t.Errorf("its own are %q, of %q", own, names(t, o.Dir))

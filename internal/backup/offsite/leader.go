@@ -16,7 +16,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/internal/backup/autobackup"
+	"pando/internal/backup/rounds"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
 	"pando/raft/wal"
@@ -93,7 +93,7 @@ func (w *Writer) lead(ctx context.Context, term uint64) {
 // finish uploads the last entries of the term, which the base of any successor has too. It omits
 // those that the member has applied long after it was known to lead, because their times are wrong.
 func (l *leader) finish(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, autobackup.StopPatience)
+	ctx, cancel := context.WithTimeout(ctx, rounds.StopPatience)
 	defer cancel()
 	if l.o.Checker.Verdict().Own() == "" {
 		by := l.confirmed + micros((l.o.Bucket.every + settleTime).Microseconds())
@@ -121,7 +121,7 @@ func (l *leader) check(ctx context.Context) error {
 }
 
 // report publishes an outcome, unless the end of the term has caused it.
-func (l *leader) report(ctx context.Context, to *autobackup.Outcomes, began time.Time, step string, err error) {
+func (l *leader) report(ctx context.Context, to *rounds.Outcomes, began time.Time, step string, err error) {
 	if ctx.Err() != nil {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/backup/autobackup"
+	"pando/internal/backup/rounds"
 	"pando/internal/security/ca"
 	"pando/internal/v3db"
 	"pando/internal/wait"
@@ -21,7 +21,7 @@ import (
 
 // Member is what a Writer needs of the member that it runs in.
 type Member interface {
-	autobackup.Member
+	rounds.Member
 	View() *store.View
 	Database() *v3db.Database
 	MemberID() uint64
@@ -36,7 +36,7 @@ type Options struct {
 	config.Offsite
 	Bucket  *Bucket
 	Member  Member
-	Checker autobackup.Checker
+	Checker rounds.Checker
 	// Mark returns the mark of the cluster's founding, or "".
 	Mark func() string
 	// ReadLog visits the committed entries after one position, up to another, or returns wal.ErrGap.
@@ -72,10 +72,10 @@ type Status struct {
 // Writer uploads a cluster's backups while its member leads.
 type Writer struct {
 	o           Options
-	source      *autobackup.Source
+	source      *rounds.Source
 	points      points
 	retention   retention
-	bases, logs *autobackup.Outcomes
+	bases, logs *rounds.Outcomes
 
 	mu       sync.Mutex
 	failures map[string]uint64
@@ -87,9 +87,9 @@ func NewWriter(o Options) *Writer {
 	keep := retentionOf(o.Bucket.location, o.Offsite)
 	o.Logger.Info("the bucket keeps backups " + keep.String() + "; keep= in the URL changes that")
 	return &Writer{
-		o: o, source: autobackup.NewSource(o.Member, o.Checker), points: points{origin: time.Now()},
-		bases:    autobackup.NewOutcomes("full offsite backup", o.Logger),
-		logs:     autobackup.NewOutcomes("offsite backup", o.Logger),
+		o: o, source: rounds.NewSource(o.Member, o.Checker), points: points{origin: time.Now()},
+		bases:    rounds.NewOutcomes("full offsite backup", o.Logger),
+		logs:     rounds.NewOutcomes("offsite backup", o.Logger),
 		failures: NoFailures(), retention: keep,
 	}
 }

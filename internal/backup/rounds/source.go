@@ -1,4 +1,6 @@
-package autobackup
+// Package rounds has what the scheduled backups and the offsite backups have in common. Both work in
+// rounds: each round reads the member through a Source, and reports its result to Outcomes.
+package rounds
 
 import (
 	"context"
@@ -8,14 +10,34 @@ import (
 	"sync"
 	"time"
 
+	"pando/internal/member/verdict"
+	"pando/internal/v3db"
 	"pando/internal/wait"
 	"pando/snapshot"
+	"pando/store"
 )
 
 // watchEvery is how often an open image is asked whether the database has outgrown it.
 const watchEvery = 100 * time.Millisecond
 
 var errOutgrown = errors.New("the disk is too slow: the v3 database grows while it is being saved")
+
+// Member is what backups need of the member that they run in.
+type Member interface {
+	// Opened is closed when the member serves keys.
+	Opened() <-chan struct{}
+	// ReadBarrier returns nil when it has applied all that is committed.
+	ReadBarrier(ctx context.Context) error
+	// Freeze returns both halves of the state. The caller closes the second, unless it is nil.
+	Freeze() (*store.View, *v3db.Frozen)
+	// Image returns what `pando backup` would get now. The caller closes it.
+	Image() (snapshot.Backup, error)
+}
+
+// Checker compares the member's data with that of the others.
+type Checker interface {
+	Verdict() *verdict.Verdict
+}
 
 // Source is the member as backups read it. A disk that hangs cannot make it hold the member's state.
 // Any goroutine may call its methods, with the context that Run passes on.
@@ -62,6 +84,15 @@ func (s *Source) hold(ctx context.Context) error {
 		s.using.RUnlock()
 	}
 	return err
+}
+
+// Use calls do with the member, unless ctx has ended. do must not wait for the backups' disk.
+func (s *Source) Use(ctx context.Context, do func(Member) error) error {
+	if err := s.hold(ctx); err != nil {
+		return err
+	}
+	defer s.using.RUnlock()
+	return do(s.member)
 }
 
 // Confirm waits until the member has all committed writes, and reports whether its data is known to

@@ -1,4 +1,4 @@
-package autobackup
+package rounds
 
 import (
 	"sync"
