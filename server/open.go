@@ -50,9 +50,9 @@ func (p *parts) open(ctx context.Context) error {
 	if err := p.beforeKeys(ctx, record); err != nil || ctx.Err() != nil {
 		return err
 	}
-	p.earlier.Listen(ctx, m.RequestTimeout()/2) // no waiting request times out
-	if ctx.Err() != nil {
-		return nil
+	err := p.earlier.Listen(ctx, m.RequestTimeout()/2) // no waiting request times out
+	if err != nil || ctx.Err() != nil {
+		return err
 	}
 	m.Open()
 
@@ -116,7 +116,7 @@ func (p *parts) announceStart(ctx context.Context) {
 	wait.For(ctx, m.Replayed())
 	giveUp := time.Now().Add(leaderPatience * p.cfg.Election)
 	hopeful := func() bool {
-		led := m.CatchingUp() || m.LeadsIn() != 0
+		led := m.CatchingUp() || (m.LeadsIn() != 0 && !p.earlier.AwaitsPeers())
 		full := m.Status().DiskFull || p.links.LacksRoomForSnapshot()
 		return time.Now().Before(giveUp) || p.connecting.Load() || (led && !full)
 	}

@@ -33,13 +33,13 @@ func TestServerDoesNotStartEmptyBesideItsBackups(t *testing.T) {
 	t.Run("another server starts", func(t *testing.T) {
 		server.Start(t, server.Options{Name: "other", Args: args}).Said(t, "is a backup of an earlier one")
 	})
-	t.Run("a server with --repair starts", func(t *testing.T) {
-		server.Start(t, server.Options{Args: append(args, "--repair")})
+	t.Run("a server with --repair waits", func(t *testing.T) {
+		server.Launch(t, server.Options{Args: append(args, "--repair")}).AwaitLog(t, "serves no keys", newest)
 	})
-	t.Run("a founder of several members starts", func(t *testing.T) {
+	t.Run("a founder of several members exits", func(t *testing.T) {
 		peer := server.FreeAddr(t)
 		founders := "--initial-cluster=default=http://" + peer + ",b=http://" + server.FreeAddr(t)
-		server.Launch(t, server.Options{Peer: peer, Bootstrap: []string{founders}, Args: args}).AwaitLog(t, "this is member")
+		server.Launch(t, server.Options{Peer: peer, Bootstrap: []string{founders}, Args: args}).Exits(t, 1, newest)
 	})
 	t.Run("a reset starts without the backups", func(t *testing.T) {
 		must.Succeed(t, os.Rename(backups, filepath.Join(t.TempDir(), "moved")))

@@ -61,6 +61,20 @@ func TestNotReady(t *testing.T) {
 	manager.hears(t, "STOPPING=1")
 }
 
+// The unit has no timeout, so `systemctl start` would hang for as long as the server waits for its peers.
+func TestReadinessOfAServerThatWaitsBesideItsBackups(t *testing.T) {
+	at, backups := filepath.Join(t.TempDir(), "notify"), t.TempDir()
+	o := server.Options{Args: []string{"--repair", "--backup-dir", backups, "--backup-every=10ms"}}
+	earlier := server.Start(t, o)
+	server.AwaitRound(t, earlier.Endpoint, "pando_backup_last_success_timestamp_seconds")
+	earlier.Kill()
+
+	manager := listenForNotes(t, at)
+	o.Env = []string{"NOTIFY_SOCKET=" + at}
+	server.Launch(t, o).AwaitLog(t, "serves no keys")
+	manager.hears(t, "READY=1")
+}
+
 // A rolling restart must not continue while a member is behind. A new cluster's first member must not block it.
 func TestReadinessOfAMemberThatIsBehind(t *testing.T) {
 	need.Long(t)

@@ -5,13 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
-	"pando/internal/backup/autobackup"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/host/datadir"
+	"pando/raft"
 )
 
 // enrollment is where a self-managed member gets its CA.
@@ -38,7 +35,8 @@ func (s *Start) enroll(ctx context.Context, o enroll.Setup) (err error) {
 	d := s.look()
 	how, err := d.enrollment()
 	if how == found && !d.hasBackup {
-		err = cmp.Or(s.checkBucket(ctx, func(context.Context) bool { return false }), err)
+		neverLate := func(context.Context) bool { return false }
+		err = cmp.Or(s.checkBucket(ctx, neverLate), err, s.mayFound(raft.Bootstrap{}, "")) // before a CA is made
 	}
 	if err := cmp.Or(s.CheckMounts(), err); err != nil {
 		return err
@@ -88,12 +86,10 @@ func (d directory) checkCA() error {
 	return nil
 }
 
-// checkInit refuses a new cluster where there are signs of an earlier one.
+// checkInit refuses a new cluster in a directory that has the certificates of an earlier one.
 func (d directory) checkInit() error {
 	dir, pki := d.cfg.DataDir, enroll.DirOf(d.cfg.DataDir)
-	plain := func(other string) bool { return !datadir.IsSelfManaged(other) }
-	nearby := slices.DeleteFunc(neighbours(d.cfg), plain)
-	switch ownBackup, _ := autobackup.Newest(d.cfg.Backups.Dir, d.cfg.Name); {
+	switch {
 	case d.Begun:
 		return fmt.Errorf("%s has a member's certificates, but its data is gone. To come back into its "+
 			"cluster, start it with --join TOKEN in place of --init. To begin a new, empty cluster, "+
@@ -101,15 +97,6 @@ func (d directory) checkInit() error {
 	case d.Admitted:
 		return fmt.Errorf("this member has begun to join a cluster: start it with --join, "+
 			"or move %s away to begin a new one", pki)
-	case len(nearby) > 0:
-		return fmt.Errorf("--init would begin a new, empty cluster in %s, next to the data of a member "+
-			"in %s. Name the directory that you mean with --data-dir, or add a member with --join TOKEN",
-			dir, strings.Join(nearby, " and "))
-	case ownBackup != "":
-		return fmt.Errorf("--init would begin a new, empty cluster in %s, but this member has had data: "+
-			"its last scheduled backup is %s. If the data is elsewhere, mount its disk or name it with "+
-			"--data-dir. If the cluster still runs, start with --join TOKEN. Otherwise `pando restore` "+
-			"that backup, or a later one of your own. To begin anew, move the backups away", dir, ownBackup)
 	}
 	return nil
 }

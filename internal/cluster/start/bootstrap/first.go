@@ -32,9 +32,6 @@ func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err 
 		return raft.Bootstrap{}, err
 	}
 	s.founds = len(boot.Members) > 0
-	if err := s.checkOwnBackups(boot); err != nil {
-		return raft.Bootstrap{}, err
-	}
 	if s.founds {
 		s.warnOfOtherData()
 	} else {
@@ -51,7 +48,8 @@ func (s *Start) byPlace(d directory) (raft.Bootstrap, error) {
 	if place := s.place(); d.successor || d.Admitted {
 		return raft.Bootstrap{MemberID: place.New, ClusterID: place.Cluster}, nil
 	}
-	return newCluster(s.Config, rand.Text()), nil
+	boot := newCluster(s.Config, rand.Text())
+	return boot, s.mayFound(boot, "")
 }
 
 // checkLostLog refuses a self-managed member that has lost a log, and so may have promised what it
@@ -97,7 +95,11 @@ func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap
 	if err := cfg.CheckFounding(); err != nil && !slices.ContainsFunc(replies, hasBegun) {
 		return boot, err
 	}
-	return s.unlessBackedUp(ctx, n, cfg, boot)
+	boot, err = s.unlessBackedUp(ctx, n, cfg, boot)
+	if err != nil || len(boot.Members) == 0 { // without members, it joins a restored cluster
+		return boot, err
+	}
+	return boot, s.mayFound(boot, rivalAmong(cfg.InitialCluster, boot.ClusterID, replies))
 }
 
 // hasBegun reports whether a peer's cluster has served already, so that this member is merely late.
@@ -143,7 +145,7 @@ func (s *Start) initialCluster(ctx context.Context) (*config.Config, error) {
 	if err := cfg.CheckBootstrap(ctx); err != nil || cfg.Discovery.URL == "" {
 		return cfg, err
 	}
-	if err := cfg.CheckFounding(); err != nil { // a later refusal would use up the member's registration
+	if err := cmp.Or(cfg.CheckFounding(), s.mayRegister()); err != nil { // a later refusal would use up the member's registration
 		return nil, err
 	}
 	members, err := Discovery(cfg, s.network, s.log).Join(ctx, config.MemberID(cfg.AdvertisePeer, cfg.Token), cfg.Name, cfg.AdvertisePeer)

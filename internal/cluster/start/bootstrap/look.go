@@ -1,19 +1,16 @@
 package bootstrap
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"go.uber.org/zap"
 
 	"pando/config"
 	"pando/internal/backup"
-	"pando/internal/backup/autobackup"
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/datadir"
@@ -104,46 +101,4 @@ func (d directory) checkEmpty() error {
 			repairAdvice(d.noRepair, "Start with --repair to come back into the old one"))
 	}
 	return nil
-}
-
-// neighbours returns the default directories of other members next to a default directory.
-func neighbours(cfg *config.Config) []string {
-	if !cfg.DataDirIsDefault() {
-		return nil
-	}
-	return datadir.Neighbours(cfg.DataDir)
-}
-
-// checkOwnBackups refuses a new cluster of one beside this member's backups, because clients would be
-// told that their keys do not exist. A member of a larger cluster, or one with --repair, may still
-// get its data from the others.
-func (s *Start) checkOwnBackups(boot raft.Bootstrap) error {
-	cfg := s.Config
-	if len(boot.Members) != 1 || cfg.Repair {
-		return nil
-	}
-	own, _ := autobackup.Newest(cfg.Backups.Dir, cfg.Name)
-	if own == "" {
-		return nil
-	}
-	return fmt.Errorf("a new, empty cluster would begin in %s, but this member has had data: its last "+
-		"scheduled backup is %s. If the data is elsewhere, mount its disk or name it with --data-dir. "+
-		"Otherwise `pando restore` that backup, or a later one of your own. To begin anew, move the "+
-		"backups away", cfg.DataDir, own)
-}
-
-// warnOfOtherData names data that the operator may have meant, when an empty cluster begins.
-func (s *Start) warnOfOtherData() {
-	cfg := s.Config
-	alone := len(cfg.InitialCluster) == 1 && cfg.Discovery.URL+cfg.Discovery.SRV == ""
-	own, other := autobackup.Newest(cfg.Backups.Dir, cfg.Name)
-	nearby := append(neighbours(cfg), datadir.MovedAside(cfg.DataDir)...)
-	switch begins := "a new, empty cluster begins in " + cfg.DataDir + ", although "; {
-	case own != "" || other != "" && alone:
-		s.log.Warn(begins + cmp.Or(own, other) + " is a backup of an earlier one: " +
-			"`pando restore` that file, or a later backup of your own")
-	case len(nearby) > 0 && alone:
-		s.log.Warn(begins + strings.Join(nearby, " or ") + " has a member's data: " +
-			"to go on with that, name it with --data-dir")
-	}
 }

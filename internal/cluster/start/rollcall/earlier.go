@@ -2,6 +2,7 @@ package rollcall
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -40,7 +41,8 @@ const (
 // The caller may also be a leftover of a cluster that was abandoned. So what follows from a call
 // depends on how far the server has come:
 //
-//   - While the server listens before it first serves, it gives way to any earlier cluster.
+//   - While the server listens before it first serves, it gives way to any earlier cluster. A server
+//     with --repair and backups of its own listens until it is called.
 //   - Once it has served, it gives way only to a cluster with its own ID.
 //   - Once it is established, it only warns.
 //
@@ -53,6 +55,7 @@ type EarlierClusterWatch struct {
 	log    *zap.Logger
 
 	markAtStart string    // "" for a directory from etcd, to which this process gives a new mark
+	refusal     error     // of bootstrap.Start.MayServeAlone
 	replayed    time.Time // screen sets it before the first inquiry
 
 	listened chan struct{} // unbuffered and never closed: Listen sends, and Run receives
@@ -73,27 +76,47 @@ type claim struct {
 func NewEarlierClusterWatch(start *bootstrap.Start, member Member, calls <-chan peer.Stranger, client peer.Client, log *zap.Logger) *EarlierClusterWatch {
 	return &EarlierClusterWatch{
 		start: start, member: member, calls: calls, client: client, log: log, markAtStart: start.Mark.String(),
-		listened: make(chan struct{}), seldom: rate.Sometimes{Interval: repeatAfter},
+		refusal: start.MayServeAlone(), listened: make(chan struct{}), seldom: rate.Sometimes{Interval: repeatAfter},
 	}
 }
 
 // Listen gives an earlier cluster the time to call, up to limit. It comes before any member
-// serves keys. If the server has to give way, Listen returns only when ctx ends. Otherwise Listen
-// records on disk that the server need not listen again.
-func (e *EarlierClusterWatch) Listen(ctx context.Context, limit time.Duration) {
-	if e.listensFirst() && e.member.Alone() { // the earlier cluster's leader may have come before the first election
+// serves keys. If the server has to give way, or AwaitsPeers, Listen returns only when ctx ends.
+// Otherwise Listen returns why the server has to exit, or records on disk that it need not listen again.
+func (e *EarlierClusterWatch) Listen(ctx context.Context, limit time.Duration) error {
+	switch {
+	case !e.listensFirst():
+	case !e.member.Alone(): // the earlier cluster's leader has come before the first election
+	case e.AwaitsPeers():
+		finding, advice := logging.SplitAdvice(e.refusal.Error())
+		for waiting := true; waiting; waiting = wait.Sleep(ctx, repeatAfter) {
+			e.log.Warn(finding, advice)
+		}
+	case e.refusal != nil:
+		return e.refusal
+	default:
 		wait.Sleep(ctx, min(listenTime, limit))
 	}
 	if ctx.Err() != nil { // Run may still be receiving, but this server will not serve
-		return
+		return nil
 	}
 	if wait.Send(ctx, e.listened, struct{}{}) {
 		e.start.Mark.Serving()
 	}
+	return nil
 }
 
-// listensFirst is false for a server on localhost, so that a start without flags is not delayed.
+// AwaitsPeers reports whether the server has had data, and so serves no keys as a cluster of one. Any
+// goroutine may call it.
+func (e *EarlierClusterWatch) AwaitsPeers() bool {
+	return errors.Is(e.refusal, bootstrap.ErrAwaitPeers) && e.member.Alone()
+}
+
+// listensFirst is usually false for a server on localhost, so that a start without flags is not delayed.
 func (e *EarlierClusterWatch) listensFirst() bool {
+	if e.refusal != nil {
+		return true
+	}
 	mayHavePeers := slices.ContainsFunc(netaddr.Hosts(e.start.Config.AdvertisePeer), func(host string) bool {
 		return !strings.EqualFold(host, "localhost") && host != "127.0.0.1" && host != "::1"
 	})

@@ -30,12 +30,12 @@ func TestStoppedFounderHasNotServed(t *testing.T) {
 		stopped, stop := context.WithCancel(t.Context())
 		stop()
 		for range 30 {
-			watch.Listen(stopped, listenTime)
+			inprocess.Must(t, watch.Listen(stopped, listenTime))
 		}
 		if hasServed() {
 			t.Fatal("a founder that was stopped would not listen at its next start")
 		}
-		watch.Listen(t.Context(), listenTime)
+		inprocess.Must(t, watch.Listen(t.Context(), listenTime))
 		if !hasServed() {
 			t.Error("a founder that serves would listen again")
 		}
