@@ -9,6 +9,7 @@
 // leases.
 //
 // TestLostDisks runs a seeded sample of a table of 810 ways to lose one disk, and -cells 90 runs all.
+// TestTwoLostDisks and TestFoundersAreAddedToTheList run for each origin of that table.
 // TestReverts starts members on earlier images of their disks, and TestRevertsToAMemoryImage resumes a
 // frozen process. Both run all their cells with the tag full. A scenario that only cuts links, stops
 // members and waits belongs in this package.

@@ -69,21 +69,15 @@ func (k cell) unwarned() bool {
 // itself or by its own advice. The whole table runs with -cells 90.
 func TestLostDisks(t *testing.T) {
 	r := seeds.Rand(t)
-	for _, from := range origins {
+	forEachOrigin(t, func(t *testing.T, from origin, o options) {
 		cells := cellsOf(from.name)
 		r.Shuffle(len(cells), func(i, j int) { cells[i], cells[j] = cells[j], cells[i] })
-		t.Run(from.name, func(t *testing.T) {
-			o := options{election: time.Second, selfManaged: from.selfManaged, flags: []string{"--snapshot-count", "1000"}}
-			if from.program != nil {
-				o.peerPort, from.begin = runProgram(t, from.program(t))
-			}
-			for _, k := range cells[:min(len(cells), *cellsPerOrigin)] {
-				t.Run(k.String(), func(t *testing.T) {
-					run(t, o, func(c *cluster) { playLoss(c, from, k) })
-				})
-			}
-		})
-	}
+		for _, k := range cells[:min(len(cells), *cellsPerOrigin)] {
+			t.Run(k.String(), func(t *testing.T) {
+				run(t, o, func(c *cluster) { playLoss(c, from, k) })
+			})
+		}
+	})
 }
 
 // The sample may miss the cells in which 1.5.0 or 1.6.0 lost writes.

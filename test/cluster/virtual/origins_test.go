@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"pando/internal/backup"
 	"pando/test/harness/inprocess"
@@ -45,6 +46,20 @@ var origins = []origin{
 	{name: "1.1.0", program: func(t testing.TB) harness.Options { // the last release without a founding mark
 		return harness.Options{Binary: harness.Release(t, "1.1.0")}
 	}},
+}
+
+// forEachOrigin runs a subtest for each origin. The subtest gets the options of an empty cluster, and an
+// origin that has a begin.
+func forEachOrigin(t *testing.T, test func(*testing.T, origin, options)) {
+	for _, from := range origins {
+		t.Run(from.name, func(t *testing.T) {
+			o := options{election: time.Second, selfManaged: from.selfManaged, flags: []string{"--snapshot-count", "1000"}}
+			if from.program != nil {
+				o.peerPort, from.begin = runProgram(t, from.program(t))
+			}
+			test(t, from, o)
+		})
+	}
 }
 
 // grow adds members until there are three. Each gets the flags that `member add` prints.
