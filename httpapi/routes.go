@@ -14,7 +14,7 @@ import (
 // routes is the table of the client port's routes. A row names a path and its handler. It also says
 // who may use the route, and what a request costs.
 func routes(s Server, o Options, g *gate.Gate, keys *keysapi.Handler) []route {
-	return slices.Concat(keyRoutes(o, keys), clusterRoutes(s, o, g, keys.Fail), userRoutes(s, o, g),
+	return slices.Concat(keyRoutes(o, keys), clusterRoutes(s, o, g, keys.Fail), userRoutes(s, o, g, keys),
 		healthRoutes(s, o), reportRoutes(s, o, g), processRoutes(s, o))
 }
 
@@ -61,11 +61,17 @@ func clusterRoutes(s Server, o Options, g *gate.Gate, failAsKeys gate.FailFunc) 
 }
 
 // userRoutes manage users, roles, tokens and certificates.
-func userRoutes(s Server, o Options, g *gate.Gate) []route {
+func userRoutes(s Server, o Options, g *gate.Gate, keys *keysapi.Handler) []route {
 	auth := &admin.Auth{Server: s, Service: o.Auth, Gate: g, ClusterID: s.ClusterID()}
 	enrollment := &admin.Enrollment{Answer: o.Enrollment, ClusterID: s.ClusterID()}
 	enroll := g.OrMessage(enrollment.Serve)
+	rules := &admin.Access{Policy: o.Policy, Reach: keys.Reach, Gate: g, ClusterID: s.ClusterID()}
+	if o.Self != nil {
+		rules.Mappings = keysapi.Mappings
+	}
 	return []route{
+		{path: "/v2/access", name: "auth", handler: g.OrMessage(rules.Serve), checks: only("GET", "PUT"), off: o.Policy == nil,
+			class: access.Server, read: access.List, change: access.Import},
 		{path: "/v2/auth/enable", name: "auth", handler: g.OrMessage(auth.ServeEnable),
 			checks: []wire.Check{auth.Capable, wire.Only("GET", "PUT", "DELETE")}, served: access.WithV2Users,
 			class: access.Users, publicReads: true, read: access.Cheap, change: access.Logged},

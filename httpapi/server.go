@@ -22,6 +22,7 @@ import (
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/internal/security/budget"
+	"pando/internal/security/policy"
 	"pando/internal/security/traffic"
 	"pando/raft"
 	"pando/snapshot"
@@ -137,6 +138,8 @@ type Options struct {
 	OpenV3 func(ctx context.Context) error
 	// Enrollment answers /v2/tokens and /v2/certificates with a value for JSON; nil: they are not served.
 	Enrollment func(*http.Request) (any, error)
+	// Policy is for /v2/access; nil: it is not served.
+	Policy *policy.Service
 	// Migration is for /v2/migration; nil: it is not served.
 	Migration Migration
 	// Alarms is asked by /health and /readyz; nil: there are none.

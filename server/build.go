@@ -48,6 +48,7 @@ import (
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/internal/security/budget"
+	"pando/internal/security/policy"
 	"pando/internal/security/traffic"
 	"pando/internal/wait"
 	"pando/raft"
@@ -91,6 +92,7 @@ type parts struct {
 	// Set by buildFeatures.
 	v3         v3Server        // nil without the v3 API
 	enrollment *enroll.Service // nil unless the member is self-managed
+	policy     *policy.Service
 	migration  *etcd3.Migration
 	history    *audit.Cluster
 	status     *status.Reporter
@@ -341,6 +343,7 @@ func (p *parts) buildFeatures() {
 	p.run(p.saveWarnings)
 
 	p.buildV3()
+	p.buildPolicy()
 	p.run(func(ctx context.Context) { housekeeping.TendShares(ctx, m) })
 	p.run(func(ctx context.Context) { housekeeping.DateLogins(ctx, m) })
 

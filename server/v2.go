@@ -20,7 +20,7 @@ func (p *parts) v2API() http.Handler {
 	o := httpapi.Options{
 		CORS: cfg.CORS, Slow: cfg.SlowRequest, Pprof: cfg.EnablePprof, RemoteBackups: cfg.RemoteBackups, Limits: ports.ClientLimits(cfg),
 		Now: host.Now, Clock: p.clock, Logger: p.options.Logger.Named(logAPI), SetLogLevel: p.options.SetLogLevel,
-		Auth: p.auth, Guard: p.guard, Budget: p.budget,
+		Auth: p.auth, Guard: p.guard, Policy: p.policy, Budget: p.budget,
 		Observer: m.Metrics, Metrics: m.Metrics, Tracer: p.tracer, Clients: p.clients, Audit: m.Audit,
 		Statistics: p.status, EngineStatus: p.status.Engine, V3: p.status.V3Version, Alarms: p.alarms,
 		Cluster: p.history, Past: p.past, Migration: p.migration, OpenV3: p.gate.OpenForShares,

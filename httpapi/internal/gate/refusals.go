@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 
 	"pando/httpapi/internal/wire"
@@ -57,7 +58,7 @@ func (g *Gate) FailMessage(w http.ResponseWriter, r *http.Request, err error) {
 	case failure != nil && failure.Status != http.StatusInternalServerError:
 		g.FailOver(w, r, failure)
 		status, message = failure.Status, failure.Cause
-	case failure != nil && isEnrollment(r): // etcd has no such routes, and their requests can be repeated
+	case failure != nil && isRepeatable(r): // etcd has no such routes, and their requests can be repeated
 		status, message = http.StatusServiceUnavailable, failure.Cause
 	case wire.MustCutConnection(err):
 		panic(http.ErrAbortHandler)
@@ -77,8 +78,10 @@ func deniesWarnings(r *http.Request, err error) bool {
 		errors.Is(err, auth.ErrDenied) && !errors.Is(err, auth.ErrWrongPassword)
 }
 
-func isEnrollment(r *http.Request) bool {
-	return strings.HasPrefix(r.URL.Path, "/v2/tokens") || strings.HasPrefix(r.URL.Path, "/v2/certificates")
+func isRepeatable(r *http.Request) bool {
+	return slices.ContainsFunc([]string{"/v2/access", "/v2/tokens", "/v2/certificates"}, func(route string) bool {
+		return strings.HasPrefix(r.URL.Path, route)
+	})
 }
 
 // probedPaths are tried by `pando status` on any server. A line about them would hide a real v2 client.

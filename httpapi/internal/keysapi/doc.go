@@ -25,6 +25,7 @@
 //	txn.go         /v2/txn, for several keys at once
 //	past.go        /v2/past, for earlier states
 //	self.go        /v2/self, for the keys that are mapped to a client's address
+//	reach.go       the requests and mappings that reach a key, for /v2/access
 //
 // Keys have the prefix /1 inside the store. Package parse adds the prefix, and the encoder removes it.
 package keysapi

@@ -153,17 +153,27 @@ func whoIs(v *store.View, ip netip.Addr) *self {
 			continue
 		}
 		for child := range n.Children() {
-			key := strings.TrimSpace(child.Value())
-			if key == "" { // a directory, or a value that a PUT has emptied
+			key := mappedKey(child)
+			if key == "" {
 				continue
 			}
 			if _, known := who.names[child.Name()]; !known {
-				who.names[child.Name()] = path.Clean("/" + key)
+				who.names[child.Name()] = key
 				who.files = append(who.files, dir+"/"+child.Name())
 			}
 		}
 	}
 	return who
+}
+
+// mappedKey returns the clean key that a node maps. It is "" for a directory, and for a value that a PUT
+// has emptied.
+func mappedKey(n *tree.Node) string {
+	key := strings.TrimSpace(n.Value())
+	if key == "" {
+		return ""
+	}
+	return path.Clean("/" + key)
 }
 
 // networks yields every network that contains the client, the smallest first.

@@ -236,7 +236,7 @@ func (b *bodyReader) discard() error {
 	return tooLarge()
 }
 
-// ErrTooLong is the error of SmallBody for a long body.
+// ErrTooLong is the error of SmallBody and WholeBody for a long body.
 var ErrTooLong = errors.New(causeTooLarge)
 
 // SmallBody returns the body of a request that is not on the keys API. If the body is longer than a
@@ -254,6 +254,28 @@ func SmallBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 		return nil, err
 	}
 	return bytes.Clone(text), nil
+}
+
+// WholeBody returns a body of up to max bytes, or ErrTooLong. No budget counts its memory, so the route's
+// cost has to admit few requests at a time.
+func WholeBody(w http.ResponseWriter, r *http.Request, max int) (text []byte, err error) {
+	chunk := chunks.Get().(*[wire.ChunkSize]byte)
+	defer chunks.Put(chunk)
+	b := bodyReader{w: w, body: r.Body, chunk: chunk[:]}
+	StartReadDeadline(w) // the request may have waited for its turn
+	for err == nil {
+		var piece []byte
+		piece, err = b.next()
+		if len(text)+len(piece) > max {
+			_ = b.discard() // the answer is the same however that ends
+			return nil, ErrTooLong
+		}
+		text = append(text, piece...)
+	}
+	if err != io.EOF {
+		return nil, err
+	}
+	return text, nil
 }
 
 // DiscardBody reads and drops the body of a watch: net/http notices only then that a client has

@@ -79,7 +79,7 @@ func (c *callers) userOf(ctx context.Context) string {
 func (c *callers) callAs(ctx context.Context, user string) *traffic.Client {
 	call, ok := ctx.Value(timedKey{}).(*timedContext)
 	if !ok || call.client == nil {
-		return traffic.Nobody
+		return traffic.ClientOf(ctx) // an HTTP request may change v3's users
 	}
 	if user != "" && user != call.client.User {
 		id := call.client.Identity

@@ -40,7 +40,7 @@ func (o OwnUsers) HasUser(name string) bool {
 	return err == nil
 }
 
-// AddUser makes a user if it is missing. A new user cannot log in with a password until it is given one.
+// AddUser adds a user who cannot log in with a password until it is given one.
 func (o OwnUsers) AddUser(ctx context.Context, name string) error {
 	if o.HasUser(name) {
 		return nil
@@ -49,18 +49,41 @@ func (o OwnUsers) AddUser(ctx context.Context, name string) error {
 	return o.change(ctx, &pb.InternalRaftRequest{AuthUserAdd: add}, auth.ErrUserAlreadyExist)
 }
 
-// GrantRole makes the user and the role where they are missing.
+// AddRole adds a role that allows nothing.
+func (o OwnUsers) AddRole(ctx context.Context, name string) error {
+	if _, missing := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: name}); missing == nil {
+		return nil
+	}
+	return o.change(ctx, &pb.InternalRaftRequest{AuthRoleAdd: &pb.AuthRoleAddRequest{Name: name}}, auth.ErrRoleAlreadyExist)
+}
+
+// RevokeRole takes a role from a user.
+func (o OwnUsers) RevokeRole(ctx context.Context, user, role string) error {
+	revoke := &pb.AuthUserRevokeRoleRequest{Name: user, Role: role}
+	return o.change(ctx, &pb.InternalRaftRequest{AuthUserRevokeRole: revoke}, auth.ErrRoleNotGranted)
+}
+
+// GrantPermission lets a role read or write a range.
+func (o OwnUsers) GrantPermission(ctx context.Context, role string, p *authpb.Permission) error {
+	grant := &pb.AuthRoleGrantPermissionRequest{Name: role, Perm: p}
+	return o.change(ctx, &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}, nil)
+}
+
+// RevokePermission takes both rights to a range from a role.
+func (o OwnUsers) RevokePermission(ctx context.Context, role string, p *authpb.Permission) error {
+	revoke := &pb.AuthRoleRevokePermissionRequest{Role: role, Key: p.Key, RangeEnd: p.RangeEnd}
+	return o.change(ctx, &pb.InternalRaftRequest{AuthRoleRevokePermission: revoke}, auth.ErrPermissionNotGranted)
+}
+
+// GrantRole gives a user a role, and adds the user and the role if they are missing.
 func (o OwnUsers) GrantRole(ctx context.Context, user, role string) error {
-	if _, missing := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role}); missing != nil {
-		add := &pb.AuthRoleAddRequest{Name: role}
-		if err := o.change(ctx, &pb.InternalRaftRequest{AuthRoleAdd: add}, auth.ErrRoleAlreadyExist); err != nil {
-			return err
-		}
+	if err := o.AddRole(ctx, role); err != nil {
+		return err
 	}
 	if err := o.AddUser(ctx, user); err != nil {
 		return err
 	}
-	has, _ := o.proposer.db.Auth().UserGet(&pb.AuthUserGetRequest{Name: user}) // without the user, the grant fails
+	has, _ := o.proposer.db.Auth().UserGet(&pb.AuthUserGetRequest{Name: user}) // the grant reports a missing user
 	if slices.Contains(has.GetRoles(), role) {
 		return nil
 	}

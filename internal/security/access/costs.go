@@ -46,6 +46,8 @@ const (
 	Scan
 	// Rewrite copies the v3 database to a new file.
 	Rewrite
+	// Import holds a file of users and roles, and changes them in many steps.
+	Import
 )
 
 // limits are those of one member. docs/reference/limits.md shows them.
@@ -62,6 +64,7 @@ var limits = [...]budget.TurnLimit{
 	Snapshot: {Places: 4, Waiting: 64, ForRoot: 1},
 	Scan:     {Places: 2, Waiting: 64},
 	Rewrite:  {Places: 2, Waiting: 64},
+	Import:   {Places: 1, Waiting: 15},
 }
 
 // Free reports whether a request needs no place.

@@ -182,7 +182,7 @@ func (g *Guard) Identify(ctx context.Context, v *store.View, c auth.Credentials)
 
 // trusted drops a certificate that does not stand for a login.
 func (g *Guard) trusted(v *store.View, c auth.Credentials) auth.Credentials {
-	if g.o.IgnoreCertificates || g.revoked(v, c) {
+	if c.Trial == nil && (g.o.IgnoreCertificates || g.revoked(v, c)) {
 		c.Certified = ""
 	}
 	return c

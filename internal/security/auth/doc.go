@@ -20,6 +20,7 @@
 //	queues.go   whose password is checked next, and how much work that may take
 //	match.go    the patterns of a role against a key
 //	service.go  the questions: may this request do that?
+//	trial.go    the same questions without a request, for package policy
 //
 // and a change of the records these:
 //

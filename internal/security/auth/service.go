@@ -71,14 +71,18 @@ type Credentials struct {
 	Generation string
 	// Proof, if it is not nil, notes that User and Password were right, and spares the next check.
 	Proof *Proof
+	// Trial is nil for the credentials of a request. See Assume.
+	Trial *Trial
 }
 
 // AllowKey says whether a request may do what it wants with a key, by the state of a View in which authentication is enabled:
 // docs/dev/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w Want) error {
 	t := s.table(v)
-	if c.Anonymous && !w.NoGuest {
+	assumedUser := c.Trial != nil && c.Certified != ""
+	if c.Anonymous && !w.NoGuest && !assumedUser {
 		if guest := t.role(GuestName); guest != nil && guest.allowsGuest(w) {
+			c.Trial.note(GuestName)
 			return nil
 		}
 	}
@@ -86,12 +90,23 @@ func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w 
 	if err != nil {
 		return err
 	}
+	return t.decide(a, w, c.Trial)
+}
+
+// decide admits a user if one of its roles allows what it wants. A trial learns of each such role.
+func (t table) decide(a *account, w Want, trial *Trial) error {
+	err := ErrDenied
 	for _, name := range a.Roles {
-		if role := t.role(name); role != nil && role.allows(w) {
+		if role := t.role(name); role == nil || !role.allows(w) {
+			continue
+		}
+		if trial == nil {
 			return nil
 		}
+		trial.note(name)
+		err = nil
 	}
-	return ErrDenied
+	return err
 }
 
 // Identify returns the user whom a request comes from, and the existing roles that AllowKey tries for

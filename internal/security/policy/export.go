@@ -1,0 +1,163 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pando/internal/security/auth"
+	"pando/store"
+)
+
+// Export returns the file that describes the rules. mappings are for its notes.
+func (s *Service) Export(v *store.View, mappings []Mapping) File {
+	r := s.rulesAt(v)
+	f := r.file()
+	f.Notes = append(r.notesOnAPIs(), r.notesOnRemovedRoles()...)
+	for _, dir := range s.o.Guard.At(v).Shares {
+		f.Notes = append(f.Notes, "Both APIs share the directory "+Word(dir)+".")
+	}
+	for _, m := range mappings {
+		f.Notes = append(f.Notes, fmt.Sprintf("/v2/self shows %s to %s.", Word(m.Key), m.Clients))
+	}
+	if r.SelfManaged {
+		for _, name := range s.o.Holders(v) {
+			f.Notes = append(f.Notes, "The user "+Word(name)+" holds certificates.")
+		}
+	}
+	return f
+}
+
+func (r *Rules) notesOnAPIs() (notes []string) {
+	for _, api := range bothAPIs {
+		switch a := r.of(api); {
+		case !a.InUse:
+			notes = append(notes, leftOut(api))
+		case !a.Passwords:
+			notes = append(notes, string(api)+" has no passwords, so anybody may read and write its keys.")
+		}
+	}
+	return notes
+}
+
+// notesOnRemovedRoles names the roles that do not exist, but that users of v2 still have.
+func (r *Rules) notesOnRemovedRoles() (notes []string) {
+	if !r.V2.InUse {
+		return nil
+	}
+	for _, user := range r.userNames([]API{V2}) {
+		for _, role := range r.V2.Users[user] {
+			if role != auth.RootName && !r.V2.hasRole(role) {
+				notes = append(notes, fmt.Sprintf("%s has the missing role %s in v2, and gets the rights of the next role of that name.",
+					Word(user), Word(role)))
+			}
+		}
+	}
+	return notes
+}
+
+func leftOut(api API) string {
+	if api == V2 {
+		return "v2 is off, so its users and roles are left out."
+	}
+	return "v3 has not been used and has no passwords, so its users and roles are left out."
+}
+
+func (r *Rules) file() File {
+	f, apis := File{Roles: map[string]Role{}, Users: map[string]User{}}, r.inUse()
+	for _, name := range r.roleNames(apis) {
+		f.Roles[name] = r.roleEntry(name)
+	}
+	for _, name := range r.userNames(apis) {
+		f.Users[name] = r.userEntry(name)
+	}
+	delete(f.Users, auth.RootName)
+	return f
+}
+
+func (r *Rules) userEntry(name string) User {
+	v2, v3 := r.V2.Users[name], r.V3.Users[name]
+	switch {
+	case !r.V2.InUse:
+		return User{Roles: v3}
+	case !r.V3.InUse, slices.Equal(v2, v3):
+		return User{Roles: v2}
+	}
+	return User{V2: v2, V3: v3}
+}
+
+func (r *Rules) roleEntry(name string) Role {
+	apis := r.inUse()
+	if name == auth.GuestName { // its prefixes mean only v2
+		apis = slices.DeleteFunc(apis, func(api API) bool { return api == V3 })
+	}
+	grants := map[API]Grants{}
+	for _, api := range apis {
+		grants[api] = r.of(api).Roles[name]
+	}
+	entry := shorten(grants)
+	// The entry gets a section for each API that has the role, if it would otherwise say more or less.
+	for _, api := range r.inUse() {
+		if _, exists := entry.grantsIn(api, name); exists != r.of(api).hasRole(name) {
+			return r.withSections(entry, name)
+		}
+	}
+	return entry
+}
+
+func (r *Rules) withSections(entry Role, name string) Role {
+	for _, api := range r.inUse() {
+		if grants, exists := r.of(api).Roles[name]; exists {
+			common := prefixGrants(api, entry.ReadWrite, entry.Read).plus(Grants{})
+			if api == V3 && name == auth.GuestName {
+				common = Grants{}
+			}
+			entry.setSection(api, grants.minus(common))
+		}
+	}
+	return entry
+}
+
+// shorten returns the entry for a role's rights in some APIs. What they all allow becomes prefixes.
+func shorten(grants map[API]Grants) (entry Role) {
+	for _, prefix := range prefixCandidates(grants) {
+		switch one := []string{prefix}; {
+		case allAllow(grants, one, nil):
+			entry.ReadWrite = append(entry.ReadWrite, prefix)
+		case allAllow(grants, nil, one):
+			entry.Read = append(entry.Read, prefix)
+		}
+	}
+	for api, has := range grants {
+		common := prefixGrants(api, entry.ReadWrite, entry.Read).plus(Grants{})
+		if rest := has.minus(common); !rest.isEmpty() {
+			entry.setSection(api, rest)
+		}
+	}
+	return entry
+}
+
+// prefixCandidates takes the prefixes from v3 if it can, because v2 has put a slash before each prefix.
+func prefixCandidates(grants map[API]Grants) (prefixes []string) {
+	source, hasV3 := grants[V3]
+	if !hasV3 {
+		source = grants[V2]
+	}
+	for _, p := range source.Read {
+		_, _, isRange := p.Pair()
+		prefix, starred := strings.CutSuffix(string(p), "*")
+		if starred && !isRange && checkPrefix(prefix) == nil {
+			prefixes = append(prefixes, prefix)
+		}
+	}
+	return sortedSet(prefixes)
+}
+
+func allAllow(grants map[API]Grants, writable, readOnly []string) bool {
+	for api, has := range grants {
+		if !prefixGrants(api, writable, readOnly).minus(has).isEmpty() {
+			return false
+		}
+	}
+	return true
+}
