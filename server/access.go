@@ -7,7 +7,7 @@ import (
 
 // buildPolicy builds the view of both APIs' users and roles. It comes after buildV3.
 func (p *parts) buildPolicy() {
-	o := policy.Options{Member: p.member, Guard: p.guard, V2: p.auth, RecordsV3: p.member.Database().Users()}
+	o := policy.Options{Member: p.member, Guard: p.guard, V2: p.auth, RecordsV3: p.member.Database().Users(), OffersV3: p.gate.Serves}
 	if p.v3 != nil {
 		o.ChangesV3 = p.v3.OwnUsers()
 	}

@@ -34,7 +34,7 @@ func (s *Service) admit(ctx context.Context, c *Caller, steps []step) (context.C
 func (c *Caller) checkLockout(steps []step) error {
 	names := []string{c.Login.User, c.Login.Certified, c.Certificate}
 	for _, s := range steps {
-		if s.name == "" || !slices.Contains(names, unspell(s.name)) {
+		if s.name == "" || !slices.Contains(names, Unspell(s.name)) {
 			continue
 		}
 		if s.action == removeUser {

@@ -13,7 +13,7 @@ import (
 func (s *Service) Export(v *store.View, mappings []Mapping) File {
 	r := s.rulesAt(v)
 	f := r.file()
-	f.Notes = append(r.notesOnAPIs(), r.notesOnRemovedRoles()...)
+	f.Notes = append(r.notesOnAPIs(s.o.OffersV3()), r.notesOnRemovedRoles()...)
 	for _, dir := range s.o.Guard.At(v).Shares {
 		f.Notes = append(f.Notes, "Both APIs share the directory "+Word(dir)+".")
 	}
@@ -28,12 +28,14 @@ func (s *Service) Export(v *store.View, mappings []Mapping) File {
 	return f
 }
 
-func (r *Rules) notesOnAPIs() (notes []string) {
+func (r *Rules) notesOnAPIs(offersV3 bool) (notes []string) {
 	for _, api := range bothAPIs {
-		switch a := r.of(api); {
-		case !a.InUse:
+		a := r.of(api)
+		if !a.InUse {
 			notes = append(notes, leftOut(api))
-		case !a.Passwords:
+		}
+		served := a.InUse || (api == V3 && offersV3)
+		if served && !a.Passwords {
 			notes = append(notes, string(api)+" has no passwords, so anybody may read and write its keys.")
 		}
 	}
@@ -60,7 +62,7 @@ func leftOut(api API) string {
 	if api == V2 {
 		return "v2 is off, so its users and roles are left out."
 	}
-	return "v3 has not been used and has no passwords, so its users and roles are left out."
+	return "v3 has not been used, so its users and roles are left out."
 }
 
 func (r *Rules) file() File {
@@ -69,36 +71,51 @@ func (r *Rules) file() File {
 		f.Roles[name] = r.roleEntry(name)
 	}
 	for _, name := range r.userNames(apis) {
-		f.Users[name] = r.userEntry(name)
+		f.Users[name] = r.userEntry(name, f.Roles)
 	}
 	delete(f.Users, auth.RootName)
 	return f
 }
 
-func (r *Rules) userEntry(name string) User {
-	v2, v3 := r.V2.Users[name], r.V3.Users[name]
-	switch {
-	case !r.V2.InUse:
-		return User{Roles: v3}
-	case !r.V3.InUse, slices.Equal(v2, v3):
-		return User{Roles: v2}
+// userEntry returns a plain list only if its roles will also exist in an API that comes into use later.
+func (r *Rules) userEntry(name string, roles map[string]Role) (u User) {
+	if r.V2.InUse {
+		u.V2 = r.V2.Users[name]
 	}
-	return User{V2: v2, V3: v3}
+	if r.V3.InUse {
+		u.V3 = r.V3.Users[name]
+	}
+	if r.V2.InUse && r.V3.InUse {
+		if slices.Equal(u.V2, u.V3) {
+			return User{Roles: u.V2}
+		}
+		return u
+	}
+	all := u.V2
+	if r.V3.InUse {
+		all = u.V3
+	}
+	for _, role := range all {
+		entry, defined := roles[role]
+		inBoth := defined && entry.existsIn(V2, role) && entry.existsIn(V3, role)
+		if !inBoth && role != auth.RootName {
+			return u
+		}
+	}
+	return User{Roles: all}
 }
 
 func (r *Rules) roleEntry(name string) Role {
-	apis := r.inUse()
-	if name == auth.GuestName { // its prefixes mean only v2
-		apis = slices.DeleteFunc(apis, func(api API) bool { return api == V3 })
-	}
 	grants := map[API]Grants{}
-	for _, api := range apis {
-		grants[api] = r.of(api).Roles[name]
+	for _, api := range r.inUse() {
+		if isCommonIn(api, name) {
+			grants[api] = r.of(api).Roles[name]
+		}
 	}
 	entry := shorten(grants)
 	// The entry gets a section for each API that has the role, if it would otherwise say more or less.
 	for _, api := range r.inUse() {
-		if _, exists := entry.grantsIn(api, name); exists != r.of(api).hasRole(name) {
+		if entry.existsIn(api, name) != r.of(api).hasRole(name) {
 			return r.withSections(entry, name)
 		}
 	}
@@ -108,11 +125,7 @@ func (r *Rules) roleEntry(name string) Role {
 func (r *Rules) withSections(entry Role, name string) Role {
 	for _, api := range r.inUse() {
 		if grants, exists := r.of(api).Roles[name]; exists {
-			common := prefixGrants(api, entry.ReadWrite, entry.Read).plus(Grants{})
-			if api == V3 && name == auth.GuestName {
-				common = Grants{}
-			}
-			entry.setSection(api, grants.minus(common))
+			entry.setSection(api, grants.minus(entry.prefixesIn(api, name)))
 		}
 	}
 	return entry

@@ -71,18 +71,32 @@ func (r *Role) section(api API) Grants {
 	return **r.sectionOf(api)
 }
 
-// grantsIn returns the rights of a role in one API, and whether the entry creates the role there.
-func (r *Role) grantsIn(api API, name string) (g Grants, exists bool) {
-	g = r.section(api)
+// isCommonIn reports whether the part of a role's entry outside the sections counts in an API. Only a
+// section means v3's role guest, which is an ordinary role.
+func isCommonIn(api API, name string) bool { return api == V2 || name != auth.GuestName }
+
+// prefixesIn returns what the prefixes of the role of that name allow in one API.
+func (r *Role) prefixesIn(api API, name string) Grants {
+	if !isCommonIn(api, name) {
+		return Grants{}
+	}
+	return prefixGrants(api, r.ReadWrite, r.Read).plus(Grants{})
+}
+
+// grantsIn returns all that the role of that name allows in one API.
+func (r *Role) grantsIn(api API, name string) Grants {
+	g := r.section(api)
 	if api == V3 {
 		g = Grants{shortest(g.Read), shortest(g.Write)}
 	}
-	if api == V3 && name == auth.GuestName { // only a section means v3's ordinary role of that name
-		return g.plus(Grants{}), r.hasSection(V3)
-	}
-	common := prefixGrants(api, r.ReadWrite, r.Read)
-	noSections := r.V2 == nil && r.V3 == nil
-	return g.plus(common), noSections || r.hasSection(api) || !common.isEmpty()
+	return g.plus(r.prefixesIn(api, name))
+}
+
+// existsIn reports whether the entry creates the role of that name in an API.
+func (r *Role) existsIn(api API, name string) bool {
+	hasPrefixes, hasSections := len(r.ReadWrite)+len(r.Read) > 0, r.V2 != nil || r.V3 != nil
+	meansBoth := hasPrefixes || !hasSections
+	return r.hasSection(api) || (meansBoth && isCommonIn(api, name))
 }
 
 // shortest returns each pattern of v3 as Rules has it.
@@ -210,7 +224,7 @@ func checkEntryName(name string) error {
 }
 
 func checkSpelling(text string) error {
-	if spell(unspell(text)) != text {
+	if spell(Unspell(text)) != text {
 		return fmt.Errorf("%s begins with %q, which is for bytes that are not UTF-8", Word(text), inBase64)
 	}
 	return nil
@@ -259,7 +273,7 @@ func checkPair(api API, p Pattern) error {
 
 // checkNewName refuses a name that an API cannot store. Existing names may be anything.
 func checkNewName(api API, name string) error {
-	raw := unspell(name)
+	raw := Unspell(name)
 	switch {
 	case raw == "":
 		return errors.New("the name is empty")

@@ -74,7 +74,7 @@ func prefixRange(prefix string) keyRange {
 // keys returns the range that a pattern of v3 stands for.
 func (p Pattern) keys() keyRange {
 	if key, end, isRange := p.Pair(); isRange {
-		return keyRange{unspell(key), unspell(end)}
+		return keyRange{Unspell(key), Unspell(end)}
 	}
 	if prefix, starred := strings.CutSuffix(string(p), "*"); starred {
 		return prefixRange(prefix)
@@ -201,8 +201,8 @@ func spell(raw string) string {
 	return inBase64 + base64.StdEncoding.EncodeToString([]byte(raw))
 }
 
-// unspell undoes spell. File.Check refuses a text that spell would not return.
-func unspell(text string) string {
+// Unspell returns the bytes of a name or a key in a file or in Rules. File.Check refuses a text that spell would not return.
+func Unspell(text string) string {
 	encoded, isEncoded := strings.CutPrefix(text, inBase64)
 	if !isEncoded {
 		return text

@@ -144,9 +144,9 @@ func (p *planner) planRoles() error {
 }
 
 func (p *planner) planRole(name string, entry Role) error {
-	wanted, creates := entry.grantsIn(p.api, name)
+	wanted := entry.grantsIn(p.api, name)
 	has, exists := p.has.Roles[name]
-	if creates && !exists {
+	if !exists && entry.existsIn(p.api, name) {
 		if err := checkNewName(p.api, name); err != nil {
 			return err
 		}

@@ -56,6 +56,8 @@ type Options struct {
 	RecordsV3 RecordsV3
 	// ChangesV3 is nil if the member does not serve the v3 API.
 	ChangesV3 ChangesV3
+	// OffersV3 reports whether clients can use the v3 API at this member, or begin to use it.
+	OffersV3 func() bool
 	// Holders returns the users who have certificates. It is nil unless the cluster is self-managed.
 	Holders func(*store.View) []string
 }

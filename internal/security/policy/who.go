@@ -50,7 +50,7 @@ func (s *Service) Who(ctx context.Context, v *store.View, key string, reach Reac
 	if s.o.Guard.Serves(v, access.WithV2) {
 		q.apis = append(q.apis, V2)
 	}
-	if v.V3 || s.o.ChangesV3 != nil { // any client can begin to use v3
+	if v.V3 || s.o.OffersV3() {
 		q.apis = append(q.apis, V3)
 	}
 	rows := []Row{}
@@ -118,7 +118,7 @@ func other(api API) API {
 
 // isAdmitted reports whether the guard admits a user where it asks for a root.
 func (q *question) isAdmitted(ctx context.Context, user string, need access.Need) bool {
-	who, _ := auth.Assume(unspell(user))
+	who, _ := auth.Assume(Unspell(user))
 	return q.o.Guard.Allow(ctx, q.view, need, who, auth.Want{}) == nil
 }
 
@@ -150,7 +150,7 @@ func (r *reason) String() string {
 
 func (q *question) fillV2(row *Row) {
 	var reasons []*reason
-	who, trial := auth.Assume(unspell(row.User))
+	who, trial := auth.Assume(Unspell(row.User))
 	for i := range q.reach.Requests {
 		request := &q.reach.Requests[i]
 		trial.Roles = trial.Roles[:0]
@@ -201,7 +201,7 @@ func (q *question) fillV3(ctx context.Context, row *Row) {
 	case access.Anybody:
 		row.Read, row.Write, row.Through = row.User == anybody, row.User == anybody, "no passwords"
 	case access.User:
-		row.Read, row.Write = q.o.RecordsV3.Permits(unspell(row.User), q.key)
+		row.Read, row.Write = q.o.RecordsV3.Permits(Unspell(row.User), q.key)
 		if row.Read || row.Write {
 			row.Through = q.explainV3(row.User)
 		}

@@ -19,7 +19,7 @@ func (s *Service) write(ctx context.Context, step step, from string) error {
 
 // writeV2 makes a step in one log entry.
 func writeV2(ctx context.Context, v2 *auth.Service, s step, from string) (err error) {
-	name := unspell(s.name)
+	name := Unspell(s.name)
 	// The lists are never nil, because etcd's clients expect a list and not null.
 	patterns := &auth.Permissions{KV: auth.Patterns{Read: convert[string](s.grants.Read), Write: convert[string](s.grants.Write)}}
 	switch s.action {
@@ -53,14 +53,14 @@ func unlessMissing(err error) error {
 func unspellAll(names []string) []string {
 	raw := make([]string, len(names))
 	for i, name := range names {
-		raw[i] = unspell(name)
+		raw[i] = Unspell(name)
 	}
 	return raw
 }
 
 // writeV3 makes a step in one log entry for each role or range.
 func writeV3(ctx context.Context, v3 ChangesV3, s step) error {
-	name := unspell(s.name)
+	name := Unspell(s.name)
 	switch s.action {
 	case removeUser:
 		return v3.RemoveUser(ctx, name)
@@ -78,7 +78,7 @@ func writeV3(ctx context.Context, v3 ChangesV3, s step) error {
 		change = v3.RevokeRole
 	}
 	for _, role := range s.roles {
-		if err := change(ctx, name, unspell(role)); err != nil {
+		if err := change(ctx, name, Unspell(role)); err != nil {
 			return err
 		}
 	}
@@ -88,7 +88,7 @@ func writeV3(ctx context.Context, v3 ChangesV3, s step) error {
 // writeRanges changes a role's rights. v3 revokes both rights to a range at once, so a right that the
 // role keeps is granted again.
 func writeRanges(ctx context.Context, v3 ChangesV3, s step) error {
-	role := unspell(s.name)
+	role := Unspell(s.name)
 	for _, pattern := range sortedSet(s.grants.Read, s.grants.Write) {
 		keys := pattern.keys()
 		p := &authpb.Permission{Key: []byte(keys.key), RangeEnd: []byte(keys.end)}
