@@ -129,7 +129,13 @@ func signature(t types.Type) string {
 // flagInHelp skips the explanations, which are indented further and may begin with a flag's name.
 var flagInHelp = regexp.MustCompile(`(?m)^  (--?[a-z][\w-]*,? ?)+`)
 
-// commandsAndFlags asks the program: the client completes its own, and the others have a help.
+// commandInHelp matches a line of `pando help commands`, and anyFlag also a flag within an explanation.
+var (
+	commandInHelp = regexp.MustCompile(`(?m)^  (\S+(?: \S+)?)  `)
+	anyFlag       = regexp.MustCompile(`--[a-z][\w-]*`)
+)
+
+// commandsAndFlags asks the program's help and completion.
 func commandsAndFlags(t *testing.T) (lines []string) {
 	run := func(args string) string {
 		out, _ := exec.Command(server.Build(t), strings.Split(args, " ")...).CombinedOutput() // a failure lists nothing
@@ -140,25 +146,16 @@ func commandsAndFlags(t *testing.T) (lines []string) {
 			lines = append(lines, command+" --"+strings.Trim(name, "-,"))
 		}
 	}
-	for _, command := range []string{"serve", "token", "env", "cert", "local", "bench"} {
-		add(command, strings.Join(flagInHelp.FindAllString(run(command+" --help"), -1), " "))
-	}
-	common := strings.Fields(run("complete -- --no-sync --")) // only the client has that flag
+	add("serve", strings.Join(flagInHelp.FindAllString(run("serve --help"), -1), " "))
+	common := anyFlag.FindAllString(run("help common"), -1)
 	add("client", strings.Join(common, " "))
-	words := strings.Fields(run("complete -- ")) // a group's name stands once for each of its commands
-	for _, word := range slices.Compact(slices.Clone(words)) {
-		commands := []string{word}
-		if slices.Contains(words[slices.Index(words, word)+1:], word) {
-			commands = nil
-			for second := range strings.FieldsSeq(run("complete -- " + word + " ")) {
-				commands = append(commands, word+" "+second)
-			}
+	for _, row := range commandInHelp.FindAllStringSubmatch(run("help commands"), -1) {
+		command, flags := row[1], strings.Fields(run("complete -- "+row[1]+" --"))
+		if slices.Contains(flags, "--total-timeout") { // the lines of "client" cover its common flags
+			flags = slices.DeleteFunc(flags, func(f string) bool { return slices.Contains(common, f) })
 		}
-		for _, command := range commands {
-			own := strings.Fields(run("complete -- " + command + " --"))
-			lines = append(lines, command)
-			add(command, strings.Join(slices.DeleteFunc(own, func(f string) bool { return slices.Contains(common, f) }), " "))
-		}
+		lines = append(lines, command)
+		add(command, strings.Join(flags, " "))
 	}
 	return lines
 }

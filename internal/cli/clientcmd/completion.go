@@ -117,7 +117,7 @@ func candidates(ctx context.Context, s *session.Session, words []string) (found 
 func flagCandidates(con *console.Console, before []string) []string {
 	all, global := commandsOf(con), session.GlobalFlags()
 	var names []string
-	if _, ok := ServerFlags(before, false); ok && !con.Etcdctl {
+	if !con.Etcdctl && mayStartServer(before) {
 		names = config.FlagNames()
 	}
 	if global.Parse(all.commandFirst(before)) != nil {
@@ -138,6 +138,12 @@ func flagCandidates(con *console.Console, before []string) []string {
 	return slices.Compact(names)
 }
 
+// mayStartServer reports whether a command line that begins with these words can be the server's.
+func mayStartServer(words []string) bool {
+	serverFlags, ok := ServerFlags(words, false)
+	return ok && (len(serverFlags) == 0 || config.IsFlag(flags.Name(serverFlags[0])))
+}
+
 // wordCandidates returns the commands, choices or keys that may follow the words. It returns nothing
 // where a flag's value is due, so that the shell offers files.
 func wordCandidates(ctx context.Context, s *session.Session, before []string, begun string) []string {
@@ -146,8 +152,8 @@ func wordCandidates(ctx context.Context, s *session.Session, before []string, be
 		return nil
 	}
 	words := global.Args()
-	if len(words) > 0 && words[0] == "help" {
-		return all.helpWords(words[1:])
+	if len(words) > 1 && words[0] == "help" {
+		return all.nextWords(words[1:]...)
 	}
 	cmd, args := all.resolve(words)
 	f := flagsOf(cmd, global)
@@ -155,12 +161,12 @@ func wordCandidates(ctx context.Context, s *session.Session, before []string, be
 	switch {
 	case err != nil:
 		return nil
-	case len(words) == 0:
-		return all.nextWords("")
 	case cmd == nil && len(arguments) == 0:
-		return all.nextWords(words[0] + " ")
+		return all.nextWords(words[:min(1, len(words))]...)
 	case cmd == nil:
 		return nil
+	case cmd.name == "help":
+		return append(all.nextWords(), cmd.choices...)
 	case cmd.takesKey():
 		global.Visit(s.NoteFlag)
 		f.Visit(s.NoteFlag)
@@ -168,24 +174,14 @@ func wordCandidates(ctx context.Context, s *session.Session, before []string, be
 		defer cancel()
 		return slices.DeleteFunc(keysBelow(ctx, s, begun), misleads)
 	case len(arguments) == 0:
-		return slices.Concat(all.nextWords(cmd.name+" "), cmd.choices)
+		return slices.Concat(all.nextWords(cmd.name), cmd.choices)
 	}
 	return nil
 }
 
-// helpWords returns what may follow `help` and these words.
-func (t table) helpWords(words []string) []string {
-	if len(words) > 0 {
-		return t.nextWords(strings.Join(words, " ") + " ")
-	}
-	if help := t.named("help"); help != nil {
-		return append(t.nextWords(""), help.choices...)
-	}
-	return t.nextWords("")
-}
-
-// nextWords returns the words that continue the beginning of a command's name.
-func (t table) nextWords(beginning string) (words []string) {
+// nextWords returns the words that continue the first words of a command's name.
+func (t table) nextWords(first ...string) (words []string) {
+	beginning := strings.TrimLeft(strings.Join(first, " ")+" ", " ")
 	for _, c := range t {
 		if rest, ok := strings.CutPrefix(c.name, beginning); ok {
 			word, _, _ := strings.Cut(rest, " ")
