@@ -45,7 +45,7 @@ func TestShortHelp(t *testing.T) {
 func TestEachCommandHasATask(t *testing.T) {
 	var list strings.Builder
 	all := commands().listed()
-	all.listTasks(&list)
+	listTasks(&list)
 	for _, c := range all {
 		if n := strings.Count(list.String(), "\n  "+c.name+"  "); n != 1 {
 			t.Errorf("%s is listed %d times", c.name, n)
@@ -56,21 +56,6 @@ func TestEachCommandHasATask(t *testing.T) {
 			if !all.begins(word) {
 				t.Errorf("a task names %s, which is no command", word)
 			}
-		}
-	}
-}
-
-func TestANewCommandIsListedWithItsNeighbour(t *testing.T) {
-	var all table
-	for _, name := range []string{"lock", "barrier wait", "barrier open", "get"} {
-		all = append(all, &command{name: name, about: " "})
-	}
-	var help strings.Builder
-	all.summarizeTasks(&help)
-	all.listTasks(&help)
-	for _, want := range []string{`exec-watch, barrier\n`, `programs:\s+lock\s+barrier wait\s+barrier open\s+Run`} {
-		if !regexp.MustCompile(want).MatchString(help.String()) {
-			t.Errorf("no %q in:\n%s", want, &help)
 		}
 	}
 }

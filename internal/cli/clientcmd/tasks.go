@@ -3,7 +3,6 @@ package clientcmd
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 )
 
@@ -12,7 +11,7 @@ import (
 // task is a heading, and the first words of its commands.
 type task struct{ heading, words string }
 
-// allTasks puts the everyday commands first. A command need not be named here: see arrangeTasks.
+// allTasks puts the everyday commands first.
 var allTasks = []task{
 	{"Read and write keys", "get set ls rm watch edit cp mv mk update"},
 	{"Work on directories", "tree du mkdir rmdir setdir updatedir prune"},
@@ -26,38 +25,22 @@ var allTasks = []task{
 	{"About this program", "help version completion"},
 }
 
-// arrangeTasks returns the tasks with every command. A command that no task names joins the task of the
-// command before it.
-func (t table) arrangeTasks() []task {
-	tasks, current := slices.Clone(allTasks), 0
-	for _, c := range t.listed() {
-		first, _, _ := strings.Cut(c.name, " ")
-		i := slices.IndexFunc(tasks, func(t task) bool { return slices.Contains(strings.Fields(t.words), first) })
-		if i >= 0 {
-			current = i
-		} else {
-			tasks[current].words += " " + first
-		}
-	}
-	return tasks
-}
-
 // summarizeTasks prints a line for each task.
-func (t table) summarizeTasks(to io.Writer) {
-	for _, task := range t.arrangeTasks() {
+func summarizeTasks(to io.Writer) {
+	for _, task := range allTasks {
 		fmt.Fprintf(to, "  %-22s %s\n", task.heading, strings.ReplaceAll(task.words, " ", ", "))
 	}
 }
 
 // listTasks prints a line for each command, under the heading of its task.
-func (t table) listTasks(to io.Writer) {
+func listTasks(to io.Writer) {
 	lines := map[string]string{}
-	for _, c := range t.listed() {
+	for _, c := range commands().listed() {
 		first, _, _ := strings.Cut(c.name, " ")
 		lines[first] += fmt.Sprintf("  %-16s %s\n", c.name, c.about)
 	}
 	fmt.Fprintln(to, "usage: pando [flags] COMMAND [flags] ...")
-	for _, task := range t.arrangeTasks() {
+	for _, task := range allTasks {
 		fmt.Fprintf(to, "\n%s:\n", task.heading)
 		for word := range strings.FieldsSeq(task.words) {
 			fmt.Fprint(to, lines[word])

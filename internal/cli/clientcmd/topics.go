@@ -51,7 +51,7 @@ func help(_ context.Context, s *session.Session, words []string) error {
 	}
 	switch words[0] {
 	case "commands", "client":
-		commands().listTasks(s.Out)
+		listTasks(s.Out)
 	case "common":
 		fmt.Fprintln(s.Out, "These flags may stand before or after a command. Its help says which it takes.")
 		_, common := offeredFlags(nil)
@@ -81,6 +81,6 @@ func Usage(to io.Writer) {
 
 Commands:
 `)
-	commands().summarizeTasks(to)
+	summarizeTasks(to)
 	fmt.Fprint(to, "\n'pando help commands' says what each does; 'pando help COMMAND' explains one.\n\n")
 }
