@@ -3,7 +3,6 @@ package bench
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -35,29 +34,27 @@ func Workloads() []string {
 	return slices.Compact(names)
 }
 
-// Options say what load to make. Define fills them in; Run trusts them.
+// Options say what load to make. Define fills them in, but for TLS and the login; Run trusts them.
 type Options struct {
 	Workload    string
-	Endpoints   []string       // URLs, http[s]://host[:port] each
-	Authorities *x509.CertPool // who may have signed the certificates of https endpoints; nil is the system's
-	Username    string         // name:password, or "" for none
-	Clients     int            // requests in flight at once
-	Connections int            // TCP connections the clients share
-	Rate        float64        // requests per second in all; 0 is as fast as it goes
-	Duration    time.Duration  // no request starts later; 0 is no limit
-	Count       int64          // requests in all; 0 is no limit
-	Keys        int            // size of the key space
-	Prefix      string         // directory of all keys, with a leading slash and no trailing one
-	Prepared    bool           // the keys are there already
-	ValueSize   int            // bytes
+	Endpoints   []string      // URLs, http[s]://host[:port] each
+	TLS         *tls.Config   // for https endpoints; nil trusts the system's CAs
+	Username    string        // name:password, or "" for none
+	Clients     int           // requests in flight at once
+	Connections int           // TCP connections the clients share
+	Rate        float64       // requests per second in all; 0 is as fast as it goes
+	Duration    time.Duration // no request starts later; 0 is no limit
+	Count       int64         // requests in all; 0 is no limit
+	Keys        int           // size of the key space
+	Prefix      string        // directory of all keys, with a leading slash and no trailing one
+	Prepared    bool          // the keys are there already
+	ValueSize   int           // bytes
 	Watchers    int
 	Reads       int    // percent of the mixed workload
 	Seed        uint64 // of the choice of keys
 	PIDs        []int  // the servers' processes; empty: those that listen on the endpoints
 	JSON        bool   // print the Result as JSON
-
-	V3           bool              // the v3 API is measured, by gRPC
-	Certificates []tls.Certificate // that the clients show to https endpoints
+	V3          bool   // the v3 API is measured, by gRPC
 }
 
 // Define declares the flags of `pando bench`. The result reads them, once f has inherited the client's
@@ -93,8 +90,7 @@ func Define(f *flags.Set) func(words []string) (*Options, error) {
 
 // complete fills in the options that follow from other options, or from the client's global flags.
 func (o *Options) complete(f *flags.Set, pids string) (err error) {
-	global := func(name string) string { return f.Lookup(name).Value.String() }
-	o.V3, o.Username = global("v3") == "true", global("username")
+	o.V3 = f.Lookup("v3").Value.String() == "true"
 	if err := o.checkLine(f); err != nil {
 		return err
 	}
@@ -106,13 +102,7 @@ func (o *Options) complete(f *flags.Set, pids string) (err error) {
 			o.Connections = (o.Clients + clientsPerConn - 1) / clientsPerConn
 		}
 	}
-	o.Endpoints = config.SplitList(cmp.Or(global("endpoints"), "http://127.0.0.1:2379"))
-	if o.Authorities, err = authorities(global("ca-file")); err != nil {
-		return err
-	}
-	if o.Certificates, err = certificates(global("cert-file"), global("key-file")); err != nil {
-		return err
-	}
+	o.Endpoints = config.SplitList(cmp.Or(f.Lookup("endpoints").Value.String(), "http://127.0.0.1:2379"))
 	if o.PIDs, err = numbers(pids); err != nil {
 		return err
 	}

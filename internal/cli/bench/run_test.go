@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"pando/internal/cli/bench"
+	"pando/internal/cli/console"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
 	"pando/test/harness/server"
@@ -24,12 +25,18 @@ import (
 func parse(line string) (*bench.Options, error) {
 	f := flags.New("bench")
 	read := bench.Define(f)
-	f.Inherit(session.GlobalFlags())
+	s := session.New(&console.Console{}, nil)
+	f.Inherit(s.DefineFlags())
 	words, err := f.ParseWords(strings.Fields(line), 0)
 	if err != nil {
 		return nil, err
 	}
-	return read(words)
+	o, err := read(words)
+	if err != nil {
+		return nil, err
+	}
+	o.TLS, err = s.TLS()
+	return o, err
 }
 
 // options are those of a command line.

@@ -1,14 +1,12 @@
 package bench
 
 import (
+	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 )
@@ -48,42 +46,11 @@ func (o *Options) target(i int) target {
 	host, secure, _ := address(o.Endpoints[i%len(o.Endpoints)]) // check has seen it
 	t := target{host: host}
 	if secure {
-		name, _, _ := net.SplitHostPort(host) // address has joined it
-		t.tls = &tls.Config{RootCAs: o.Authorities, ServerName: name, Certificates: o.Certificates}
+		t.tls = cmp.Or(o.TLS.Clone(), &tls.Config{})
+		t.tls.ServerName, _, _ = net.SplitHostPort(host) // address has joined it
 	}
 	if o.Username != "" {
 		t.auth = "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(o.Username)) + "\r\n"
 	}
 	return t
-}
-
-// authorities are the certificates in a file; nil if none is named.
-func authorities(file string) (*x509.CertPool, error) {
-	if file == "" {
-		return nil, nil
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("--ca-file: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("--ca-file %s: no certificate in it", file)
-	}
-	return pool, nil
-}
-
-// certificates are those that the clients show; none if no file is named.
-func certificates(certFile, keyFile string) ([]tls.Certificate, error) {
-	switch {
-	case certFile == "" && keyFile == "":
-		return nil, nil
-	case certFile == "" || keyFile == "":
-		return nil, errors.New("--cert-file and --key-file: give both or neither")
-	}
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
-	if err != nil {
-		return nil, fmt.Errorf("--cert-file and --key-file: %w", err)
-	}
-	return []tls.Certificate{pair}, nil
 }

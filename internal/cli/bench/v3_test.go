@@ -54,10 +54,9 @@ func TestV3OverMutualTLS(t *testing.T) {
 	}
 }
 
-func TestFlagsOfV3AndTLS(t *testing.T) {
+func TestWorkloadsOfTheOtherAPI(t *testing.T) {
 	for line, want := range map[string]string{
-		"page": "add --v3", "cas --v3": "omit --v3", "put --cert-file x": "both or neither",
-		"put --cert-file /none --key-file /none": "no such file",
+		"page": "add --v3", "cas --v3": "omit --v3",
 	} {
 		if _, err := parse(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", line, err)

@@ -2,11 +2,11 @@ package localcmd
 
 import (
 	"context"
-	"crypto/tls"
 	"flag"
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -15,7 +15,6 @@ import (
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
 	"pando/internal/cluster/start/enroll"
-	"pando/internal/security/ca"
 )
 
 // Bench is `pando bench`: load on any server, and what it measures. The exit status is 1 if no
@@ -63,9 +62,14 @@ func runBench(ctx context.Context, s *session.Session, options *bench.Options) e
 	return nil
 }
 
-// logInBench gives a run the client's login, if a flag asks for a login.
-func logInBench(s *session.Session, o *bench.Options) error {
-	if o.Username == "" && !s.HasGlobalFlag("password-file") {
+// logInBench gives a run the client's login and certificates, if a flag asks for them.
+func logInBench(s *session.Session, o *bench.Options) (err error) {
+	if slices.ContainsFunc([]string{"ca-file", "cacert", "cert-file", "cert", "key-file", "key"}, s.HasGlobalFlag) {
+		if o.TLS, err = s.TLS(o.Endpoints...); err != nil {
+			return err
+		}
+	}
+	if !s.HasGlobalFlag("username") && !s.HasGlobalFlag("password-file") {
 		return nil
 	}
 	name, password, err := s.Credentials()
@@ -76,7 +80,7 @@ func logInBench(s *session.Session, o *bench.Options) error {
 }
 
 // chooseBenchTarget directs a run without --endpoints at the member on this machine, if there is one.
-func chooseBenchTarget(s *session.Session, o *bench.Options) error {
+func chooseBenchTarget(s *session.Session, o *bench.Options) (err error) {
 	if s.HasGlobalFlag("endpoints") {
 		return nil
 	}
@@ -88,12 +92,8 @@ func chooseBenchTarget(s *session.Session, o *bench.Options) error {
 		noteIgnoredEndpoints(s, o.Endpoints...)
 		return nil
 	}
-	trust, err := m.TLS()
-	if err != nil {
-		return err
-	}
-	root, err := tls.LoadX509KeyPair(m.Dir.CertFile(ca.RootPair), m.Dir.KeyFile(ca.RootPair))
-	o.Endpoints, o.Authorities, o.Certificates = []string{m.Endpoint}, trust.RootCAs, []tls.Certificate{root}
+	o.Endpoints = []string{m.Endpoint}
+	o.TLS, err = m.TLS()
 	return err
 }
 

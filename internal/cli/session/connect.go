@@ -219,9 +219,9 @@ func lookUp(domain, suffix string, insecure bool) ([]string, error) {
 	return found, nil
 }
 
-// tls reads the certificate files. It returns nil if none was named. For endpoints with TLS, the
+// TLS reads the certificate files. It returns nil if none was named. For endpoints with TLS, the
 // variables of the v3 client count too.
-func (s *Session) tls(endpoints ...string) (*tls.Config, error) {
+func (s *Session) TLS(endpoints ...string) (*tls.Config, error) {
 	certFile := cmp.Or(s.certFile, s.Variable("CERT_FILE"))
 	keyFile := cmp.Or(s.keyFile, s.Variable("KEY_FILE"))
 	caFile := cmp.Or(s.caFile, s.Variable("CA_FILE"))

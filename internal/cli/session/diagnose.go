@@ -69,7 +69,7 @@ func (s *Session) HintAtTLS(ctx context.Context, failed error) string {
 		return "note: this command always verifies the server, in spite of ETCDCTL_INSECURE_SKIP_TLS_VERIFY. " +
 			"Give the server's CA, or its self-signed certificate, as --ca-file"
 	}
-	if certificates, err := s.tls(); certificates != nil || err != nil {
+	if certificates, err := s.TLS(); certificates != nil || err != nil {
 		return ""
 	}
 	if s.V3 && v3conn.Unavailable(failed) { // only HTTP is told why

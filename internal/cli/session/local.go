@@ -49,5 +49,5 @@ func (s *Session) tlsFor(endpoints []string) (*tls.Config, error) {
 	if m := s.local.member; m != nil && slices.Equal(endpoints, []string{m.Endpoint}) {
 		return m.TLS()
 	}
-	return s.tls(endpoints...)
+	return s.TLS(endpoints...)
 }
