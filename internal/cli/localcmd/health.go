@@ -60,19 +60,26 @@ func Health(ctx context.Context, s *session.Session, serverFlags []string) error
 	defer cancel()
 	answer, err := askHealth(ctx, cfg)
 	if err != nil {
-		_ = s.Show(healthObject(err.Error()), func() { fmt.Fprintln(s.Err, "not healthy:", err) })
-		return errUnhealthy
+		return showHealth(s, "", err.Error())
 	}
-	return s.ShowLine(healthObject(), answer)
+	return showHealth(s, answer+"\n")
 }
 
-// errUnhealthy ends a health check that has printed its problems.
-var errUnhealthy = &exit.Error{Status: exit.StatusUsage}
-
-// healthObject is the result in JSON. It has the field of GET /health, and the same as a boolean.
-func healthObject(problems ...string) console.Object {
+// showHealth prints the responses of the healthy servers, and the problems of the others. The result
+// in JSON has the field of GET /health, and the same as a boolean.
+func showHealth(s *session.Session, responses string, problems ...string) error {
 	healthy := len(problems) == 0
-	return console.Object{"health": strconv.FormatBool(healthy), "healthy": healthy, "problems": console.JSONList(problems)}
+	result := console.Object{"health": strconv.FormatBool(healthy), "healthy": healthy, "problems": console.JSONList(problems)}
+	err := s.Show(result, func() {
+		fmt.Fprint(s.Out, responses)
+		for _, problem := range problems {
+			fmt.Fprintln(s.Err, "not healthy:", problem)
+		}
+	})
+	if !healthy {
+		return &exit.Error{Status: exit.StatusUsage}
+	}
+	return err
 }
 
 // healthConfig parses the command's flags. Without any, it takes the flags of process 1 if that
@@ -140,10 +147,10 @@ func askHealth(ctx context.Context, cfg *config.Config) (string, error) {
 var saysHealthy = regexp.MustCompile(`^\{"health": ?"?true\b`)
 
 // askEndpoints asks only the given endpoints whether they are healthy.
-func askEndpoints(ctx context.Context, s *session.Session) (failed error) {
+func askEndpoints(ctx context.Context, s *session.Session) error {
 	endpoints, err := s.FindEndpoints()
 	if err != nil {
-		return cmp.Or(err, s.Show(healthObject(err.Error()), func() {}))
+		return showHealth(s, "", err.Error())
 	}
 	var problems []string
 	var text strings.Builder
@@ -152,23 +159,14 @@ func askEndpoints(ctx context.Context, s *session.Session) (failed error) {
 		if err == nil && !h.Healthy {
 			err = errors.New(cmp.Or(h.Reason, "it cannot carry out writes"))
 		}
-		switch {
-		case err != nil:
+		if err != nil {
 			problems = append(problems, console.WithoutPasswords(url)+": "+err.Error())
-			failed = errUnhealthy
-		case len(endpoints) > 1:
-			fmt.Fprintln(&text, console.WithoutPasswords(url), healthyAnswer)
-		default:
-			fmt.Fprintln(&text, healthyAnswer)
+			continue
 		}
+		if len(endpoints) > 1 {
+			text.WriteString(console.WithoutPasswords(url) + " ")
+		}
+		text.WriteString(`{"health": "true"}` + "\n") // as GET /health responds
 	}
-	return cmp.Or(failed, s.Show(healthObject(problems...), func() {
-		fmt.Fprint(s.Out, &text)
-		for _, problem := range problems {
-			fmt.Fprintln(s.Err, "not healthy:", problem)
-		}
-	}))
+	return showHealth(s, text.String(), problems...)
 }
-
-// healthyAnswer is what `pando health` prints without endpoints, too.
-const healthyAnswer = `{"health": "true"}`
