@@ -62,7 +62,7 @@ func CommandLine(words []string) string {
 		if shown := Cell(word, ""); shown != word {
 			word = "$'" + strings.ReplaceAll(shown, "'", `\'`) + "'"
 		} else if strings.ContainsAny(word, " !\"#$&'()*;<>?[]`{|}~") {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+			word = Quote(word)
 		}
 		quoted[i] = word
 	}

@@ -39,7 +39,7 @@ One line cannot have both kinds of flags.`
 // Health is `pando health`, the health check of an image that holds nothing but this program. Its
 // arguments are the flags of the server that it asks.
 func Health(ctx context.Context, s *session.Session, serverFlags []string) error {
-	if hasClientFlags(s) || (len(serverFlags) == 0 && dirOfRootEnv() != "") {
+	if s.HasClientFlags() || (len(serverFlags) == 0 && dirOfRootEnv() != "") {
 		return askEndpoints(ctx, s)
 	}
 	cfg, err := healthConfig(serverFlags)

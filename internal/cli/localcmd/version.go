@@ -15,7 +15,7 @@ import (
 
 // Version is `pando version`. Scripts for etcd read `pando --version`, which begins as etcd's does.
 func Version(_ context.Context, s *session.Session, _ []string) error {
-	if hasClientFlags(s) && !s.JSON() { // as under an alias that stands in for etcdctl
+	if s.HasClientFlags() && !s.JSON() { // as under an alias that stands in for etcdctl
 		return s.ShowLine(nil, "pando version "+config.Version)
 	}
 	report := console.Object{

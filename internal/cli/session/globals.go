@@ -99,5 +99,16 @@ func (s *Session) CheckFlags() error {
 	return s.checkLogin()
 }
 
+// HasClientFlags reports whether the line has a flag other than --output. It is for a command without
+// flags of its own.
+func (s *Session) HasClientFlags() bool {
+	for name := range s.Given {
+		if name != "output" && name != "o" {
+			return true
+		}
+	}
+	return false
+}
+
 // NoteFlag records that a flag was given.
 func (s *Session) NoteFlag(fl *flag.Flag) { s.Given[fl.Name] = true }
