@@ -16,7 +16,6 @@ import (
 	"pando/config"
 	"pando/internal/backup/offsite"
 	"pando/internal/cli/clientcmd"
-	"pando/internal/cli/exit"
 	"pando/internal/cli/process"
 	"pando/internal/cluster/etcd3"
 	"pando/internal/host"
@@ -41,7 +40,7 @@ func serve(args []string, asEtcd bool) int {
 		err = etcd3.CheckSettings(cfg)
 	}
 	if err != nil {
-		return refuse(args, err)
+		return clientcmd.RefuseServer(os.Stdout, os.Stderr, args, err)
 	}
 	if join := &cfg.Enrollment.Join; !strings.HasPrefix(*join, "@") {
 		*join = process.HideArgument(*join)
@@ -77,25 +76,6 @@ func serve(args []string, asEtcd bool) int {
 	}
 	_ = log.Sync()
 	return process.EndBy(sig)
-}
-
-// refuse prints why the server does not start with its flags, or the help that they ask for. It
-// returns the exit code.
-func refuse(args []string, err error) int {
-	refusal, ok := errors.AsType[*config.ExitError](err)
-	if !ok {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	if refusal.Usage {
-		clientcmd.Usage(os.Stdout)
-	}
-	fmt.Fprint(os.Stdout, refusal.Stdout)
-	fmt.Fprint(os.Stderr, refusal.Stderr)
-	if refusal.Code == exit.StatusBadLine && len(args) > 0 {
-		clientcmd.HintAtCommand(os.Stderr, args[0])
-	}
-	return refusal.Code
 }
 
 // markOf keeps the warnings about etcd's ignored settings out of `pando status`.

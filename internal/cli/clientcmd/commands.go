@@ -210,7 +210,7 @@ func localCommands() []*command {
 		{name: "bench", words: "WORKLOAD", choices: bench.Workloads(), about: "put load on a server and measure it", more: bench.Help(), define: localcmd.Bench, v3: true,
 			common:     commonFlags{only: append(loginFlags, "endpoints", "output"), why: "makes its own connections"},
 			mayBeEmpty: []string{"pid"}},
-		{name: "version", about: "print the version, and the etcd that it matches", define: noFlags(localcmd.Version),
+		{name: "version", about: "print the version, and the etcd that it matches", define: noFlags(version),
 			common: commonFlags{only: []string{"output"}, why: "contacts no member", afterAlias: true}},
 		{name: "help", words: "[COMMAND|TOPIC]", choices: []string{"commands", "common", "flags"}, about: "explain a command, or list all commands or flags", define: noFlags(help),
 			common: commonFlags{only: []string{"help"}, why: "only prints text", afterAlias: true}},

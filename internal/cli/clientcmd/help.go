@@ -22,7 +22,7 @@ func synopsis(con *console.Console, c *command) string {
 // explain answers COMMAND --help.
 func explain(con *console.Console, c *command) {
 	if c.isServer() {
-		explainServer(con.Out)
+		explainServer(con)
 		return
 	}
 	fmt.Fprintf(con.Out, "%s: %s\nusage: %s\n", c.name, c.about, synopsis(con, c))

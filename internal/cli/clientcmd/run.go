@@ -61,8 +61,7 @@ func (c *command) run(ctx context.Context, s *session.Session, global *flags.Set
 	global.Visit(s.NoteFlag)
 	line.after.Visit(s.NoteFlag)
 	if err := line.check(s); err != nil {
-		usage := "usage: " + synopsis(s.Console, c)
-		s.Format.Fail(s.Err, exit.Prefix, console.Failure{Error: err.Error(), Advice: []string{usage}})
+		s.Format.Fail(s.Err, exit.Prefix, console.Failure{Error: err.Error(), Advice: []string{"usage: " + synopsis(s.Console, c)}})
 		return cmp.Or(c.usageStatus, exit.StatusUsage)
 	}
 	limited, cancel := s.Begin(ctx, c.name, c.long)

@@ -2,7 +2,6 @@ package clientcmd
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -47,13 +46,6 @@ func hintAtWord(word string, near []string) string {
 	_, hint, _ := strings.Cut(fmt.Sprint(err), "is not a valid flag")
 	hint, _, _ = strings.Cut(hint, " See 'pando --help'")
 	return hint
-}
-
-// HintAtCommand names the command that an unknown flag of the server, such as --bench, may stand for.
-func HintAtCommand(to io.Writer, word string) {
-	if c := commands().named(strings.TrimLeft(word, "-")); c != nil && !config.IsFlag(c.name) {
-		fmt.Fprintln(to, didYouMean(c.name))
-	}
 }
 
 func didYouMean(command string) string { return "Did you mean 'pando " + command + "'?" }
