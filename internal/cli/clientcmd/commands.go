@@ -253,20 +253,18 @@ func misplacedServe(context.Context, *session.Session, []string) error {
 	return errors.New("this word has to come first")
 }
 
-// Commands calls show for each command of the cluster's client, with what follows its name and a line
-// about it. It leaves out the commands about this machine or this program.
-func Commands(show func(name, words, about string)) {
-	for _, c := range commands().listed() {
-		if !c.local {
-			show(c.name, c.words, c.about)
-		}
-	}
+// Row describes a command to the tests that cover every command.
+type Row struct {
+	Name, Words string // such as "member add" and "NAME PEER-URL"
+	Local       bool   // it is about this machine or this program, and exits with 2 after wrong usage
 }
 
-// Names are the names of those commands, such as "get" and "member list".
-func Names() (names []string) {
-	Commands(func(name, _, _ string) { names = append(names, name) })
-	return names
+// Rows returns the commands that the help lists.
+func Rows() (rows []Row) {
+	for _, c := range commands().listed() {
+		rows = append(rows, Row{c.name, c.words, c.local})
+	}
+	return rows
 }
 
 // withAt adds --at to a command that only reads.

@@ -1,26 +1,14 @@
 package clientcmd
 
 import (
-	"bufio"
 	"regexp"
 	"strings"
 	"testing"
-
-	"pando/internal/cli/console"
-	"pando/internal/cli/session"
 )
 
 // TestShortHelp: `pando help` fits two screens, and `pando help flags` explains each of its flags.
 func TestShortHelp(t *testing.T) {
-	printed := func(args ...string) string {
-		var out strings.Builder
-		s := session.New(&console.Console{Out: bufio.NewWriter(&out), Err: &out}, nil)
-		if code := run(t.Context(), s, append([]string{"help"}, args...)); code != 0 {
-			t.Fatalf("help %v: status %d: %s", args, code, &out)
-		}
-		return out.String()
-	}
-	short, whole := printed(), printed("flags")
+	short, whole := printed(t, "help"), printed(t, "help", "flags")
 	if lines := strings.Count(short, "\n"); lines > 2*24 {
 		t.Errorf("%d lines", lines)
 	}
@@ -57,5 +45,13 @@ func TestEachCommandHasATask(t *testing.T) {
 				t.Errorf("a task names %s, which is no command", word)
 			}
 		}
+	}
+}
+
+func TestTheHelpOfGetFitsAScreen(t *testing.T) {
+	help := printed(t, "help", "get")
+	_, common, _ := strings.Cut(help, "explains:\n")
+	if strings.Count(help, "\n") >= 24 || strings.Count(common, "\n") > 2 {
+		t.Errorf("want fewer than 24 lines, with the common flags in two:\n%s", help)
 	}
 }

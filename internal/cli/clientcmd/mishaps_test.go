@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"pando/internal/cli/clientcmd"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
 	"pando/test/harness/need"
@@ -103,7 +102,8 @@ var mishaps = []mishap{
 }
 
 func TestEveryCommandHasItsMishaps(t *testing.T) {
-	for _, name := range clientcmd.Names() {
+	for _, row := range clientRows() {
+		name := row.Name
 		hasJob := slices.ContainsFunc(jobs, func(j job) bool { return strings.HasPrefix(j.line+" ", name+" ") })
 		if hasJob == slices.Contains(clitest.ReadOnly, name) {
 			t.Errorf("%s has to be either in jobs or in clitest.ReadOnly", name)

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"pando/client"
-	"pando/internal/cli/clientcmd"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
@@ -110,7 +109,8 @@ var notForKeys = strings.Fields(`backup restore inspect dump-log share completio
 
 func TestEveryCommandAsARestrictedUser(t *testing.T) {
 	t.Parallel()
-	for _, name := range clientcmd.Names() {
+	for _, row := range clientRows() {
+		name := row.Name
 		uses := func(u restrictedUse) bool { return strings.HasPrefix(u.line, name+" ") }
 		if !slices.ContainsFunc(restrictedUses, uses) && !slices.Contains(notForKeys, strings.Fields(name)[0]) {
 			t.Errorf("the command %s has no line in restrictedUses", name)

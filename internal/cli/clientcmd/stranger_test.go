@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"pando/internal/cli/clientcmd"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
@@ -72,11 +71,11 @@ func linesForStrangers() []string {
 		"share", "share --end /d", "get --wait /k", "get --at 1m /k", "top --once", "backup saved",
 		"export /d --to-etcd3 $S/e", "mirror --once $S/a $S/b", "health",
 	}
-	clientcmd.Commands(func(name, words, _ string) {
-		if !slices.Contains([]string{"restore", "inspect", "dump-log", "completion"}, name) {
-			lines = append(lines, name+" "+neededFlags[name]+" "+sampleWords.Replace(words))
+	for _, row := range clientRows() {
+		if !slices.Contains([]string{"restore", "inspect", "dump-log", "completion"}, row.Name) {
+			lines = append(lines, row.Name+" "+neededFlags[row.Name]+" "+sampleWords.Replace(row.Words))
 		}
-	})
+	}
 	return lines
 }
 

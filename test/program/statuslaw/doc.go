@@ -3,8 +3,9 @@
 // command must then fail without a change, or use every word and remove no more than it may without
 // --force. A word counts as used if it appears in a request, in the output or in a change.
 //
-// The commands come from the client's table, and their flags from their help, so a new command is
-// covered by itself. The commands of package cli are not covered.
+// The commands come from the table of commands, and their flags from their help, so a new command is
+// covered by itself. The commands about this machine need a self-managed member, and have a test of
+// their own.
 //
 // One seed makes two of the five slips in each command. PANDO_TEST_STATUS_TIME, a Go duration, goes on
 // with the following seeds.

@@ -76,9 +76,10 @@ type command struct {
 var helpEntry = regexp.MustCompile(`(?m)^  (?:-\w, )?(--[\w-]+)(?: <(.+)>)?`)
 
 func writers(t *testing.T) (all []command) {
-	clientcmd.Commands(func(name, words, _ string) {
-		if slices.Contains(clitest.ReadOnly, name) || name == "exec-watch" { // which never ends
-			return
+	for _, row := range clientcmd.Rows() {
+		name, words := row.Name, row.Words
+		if row.Local || slices.Contains(clitest.ReadOnly, name) || name == "exec-watch" { // which never ends
+			continue
 		}
 		line := cmp.Or(correctLines[name], strings.NewReplacer("[", "", "]", "").Replace(words))
 		c := command{name: name, pattern: strings.Fields(line), flags: [][]string{nil}}
@@ -94,7 +95,7 @@ func writers(t *testing.T) (all []command) {
 			}
 		}
 		all = append(all, c)
-	})
+	}
 	return all
 }
 
