@@ -85,7 +85,7 @@ func (f *flags) v3Flags(s *flag.FlagSet) {
 	v.retention, v.oldRetention = "1h", "1h"
 	s.Var(&v.retention, "auto-compaction-retention",
 		"How much v3 `history` to keep, such as 30m or 1h. A bare number means hours in periodic mode, and "+
-			"revisions in revision mode. 0: keep all, as etcd does. Unset: small databases keep all.")
+			"revisions in revision mode. 0: keep all, as etcd does. Unset: small databases keep all, and nearly full ones keep less.")
 	s.Var(&v.oldRetention, "experimental-auto-compaction-retention", "The old name of --auto-compaction-retention.")
 	v.progress, v.oldProgress = 600_000, 600_000
 	s.Var(&v.progress, "watch-progress-notify-interval",

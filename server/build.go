@@ -151,9 +151,10 @@ func (p *parts) prepare() error {
 	eventBytes := cmp.Or(cfg.Limits.EventBytes, host.ProcessMemoryLimit().Events())
 	p.clock = clock.New(p.life)
 	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: p.clock.Now})
+	account := quota.NewAccount(tree, host.ReadLimits().Memory)
 	p.member = member.New(p.life, member.Options{
-		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log,
-		Quota:     quota.New(tree, cfg.Limits.QuotaV2, host.ProcessMemoryLimit(), p.log),
+		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log, Account: account,
+		Quota:     quota.New(account, cfg.Limits.QuotaV2, host.ProcessMemoryLimit(), p.log),
 		Metrics:   metrics.New(config.Version, tree.Hub().Span, func() metrics.State { return p.status.State() }), // for scrapes
 		Connected: func(id uint64) bool { return p.links.Active(id) },
 	})

@@ -10,7 +10,6 @@ import (
 	"pando/internal/api/v3"
 	"pando/internal/cluster/etcd3"
 	"pando/internal/cluster/status"
-	"pando/internal/host"
 	"pando/internal/member/v3gate"
 	"pando/internal/network/peer"
 	"pando/internal/security/auth"
@@ -35,8 +34,7 @@ func (p *parts) databaseOptions() v3db.Options {
 	c := &p.cfg.V3
 	return v3db.Options{
 		AuthToken: c.AuthToken, AnyToken: c.V3ByDefault, AuthTokenTTL: c.AuthTokenTTL, BcryptCost: c.BcryptCost,
-		MemoryBytes: host.ReadLimits().Memory,
-		QuotaBytes:  c.QuotaBytes, MinTTL: minLease(p.cfg), RecordsCopied: p.past.RecordsCopied, Logger: p.options.Logger.Named(logV3),
+		QuotaBytes: c.QuotaBytes, MinTTL: minLease(p.cfg), RecordsCopied: p.past.RecordsCopied, Logger: p.options.Logger.Named(logV3),
 	}
 }
 

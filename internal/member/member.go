@@ -29,8 +29,9 @@ import (
 // Options are what a Member is made of. They never change.
 type Options struct {
 	Config  *config.Config
-	Store   *store.Store // the v2 half, empty
-	Quota   *quota.Quota // of that half; nil if there is none
+	Store   *store.Store   // the v2 half, empty
+	Quota   *quota.Quota   // of that half; nil if there is none
+	Account *quota.Account // of both halves; nil: any amount of memory
 	Metrics *metrics.Metrics
 	Audit   *audit.Log // nil if nothing is recorded
 	Verdict Verdict
@@ -82,7 +83,8 @@ func New(ctx context.Context, o Options) *Member {
 func (m *Member) Start(state machine.Options, engine raft.Config) (err error) {
 	cfg := m.Config
 	state.Store, state.Database = m.Store, filepath.Join(cfg.SnapDir, datadir.Database)
-	state.V3.TreeQuota, state.V3.Serving = m.Quota, m.open
+	state.V3.TreeQuota, state.V3.Account, state.V3.Serving = m.Quota, m.Account, m.open
+	state.V3.Patience = m.RequestTimeout()
 	state.V3.Unchecked = !cfg.Compare.AtStart && cfg.ScrubEvery() == 0
 	state.Lockout, state.LockoutEtcd2, state.Audit, state.Logger = &m.lockout, &m.lockoutEtcd2, m.Audit, m.Log
 	state.BesideEtcd3, state.V2ByDefault = m.Compat.Migrating, !cfg.APIs.V2On

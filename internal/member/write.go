@@ -83,7 +83,9 @@ func (m *Member) reserve(ctx context.Context, c *store.Command, by *access.Admis
 		return room, nil
 	}
 	current := m.CatchUp(ctx)
-	if room, refusal = m.Quota.ReserveFor(c); refusal == nil {
+	plan := m.Quota.Plan()
+	plan.Command(c)
+	if room, refusal = m.Quota.Reserve(plan); refusal == nil {
 		return room, nil
 	}
 	// Such an error may show a value, so the rules must still be those that authorized the request.

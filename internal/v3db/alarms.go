@@ -75,13 +75,16 @@ const (
 )
 
 // Exhausted reports whether this member refuses new keys for want of room.
-func (p *Space) Exhausted() bool {
-	if p.disk.Paused() != nil { // a commit that waits may hold the lock
-		return true
+func (p *Space) Exhausted() bool { return p.lackForPuts().why != "" }
+
+// lackForPuts says why even the smallest put has no room.
+func (p *Space) lackForPuts() lack {
+	if err := p.disk.Paused(); err != nil { // a commit that waits may hold the lock
+		return lack{why: err.Error()}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.shortage(cost{values: 1}) != ""
+	return p.shortage(cost{values: 1})
 }
 
 // Alarm returns the state of Pando's own alarm. It never waits.

@@ -38,7 +38,8 @@ import (
 // Logger is required.
 type Options struct {
 	QuotaBytes   int64
-	MemoryBytes  int64 // of the machine or the container; 0: any amount
+	Account      *quota.Account // of Store; nil: any amount of memory
+	Patience     time.Duration  // how long a write may wait for a compaction
 	MinTTL       time.Duration
 	AuthToken    string
 	AnyToken     bool
@@ -96,6 +97,9 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	if o.Store == nil {
 		o.Store = store.New(store.Options{})
 	}
+	if o.Account == nil {
+		o.Account = quota.NewAccount(o.Store, 0)
+	}
 	if o.EtcdRules == nil {
 		o.EtcdRules = func() bool { return false }
 	}
@@ -112,11 +116,15 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	d.lifetimes = lifetimes{ttl: cmp.Or(max(0, o.AuthTokenTTL), defaultTokenTTL), used: map[string]time.Time{}}
 	d.lessor = &Leases{file: file, ends: map[lease.LeaseID]int64{}}
 	d.watched.watchers = map[keyRange]int64{}
-	memory := newMemoryRoom(o, d.lessor)
 	d.records = recordLog{file: file, sharing: sharing, options: &d.options}
 	d.diskRoom = diskRoom{file: file, log: o.Logger, margin: margin, forecast: margin.Look, stop: make(chan struct{})}
-	d.maxWork = memory.machine / 32
-	d.space = Space{file: file, disk: &d.diskRoom, records: &d.records, memory: memory, quota: d.options.QuotaBytes, log: o.Logger}
+	d.maxWork = o.Account.Machine() / 32
+	d.space = Space{
+		file: file, disk: &d.diskRoom, records: &d.records, leases: d.lessor, keys: d.KV,
+		account: o.Account, quota: d.options.QuotaBytes, patience: o.Patience, log: o.Logger,
+	}
+	d.space.index.Store(newIndexMemory(0))
+	o.Account.Join(&d.space)
 	return d
 }
 

@@ -30,7 +30,8 @@
 //	addressspace.go   a memory map that fits
 //	defrag.go         defragmentation, on request and by itself
 //	preflight.go      what is checked and reserved before a proposal
-//	space.go          the quota, and the room of proposals
+//	space.go          whether a proposal fits into the quota, the memory and the disk
+//	history.go        compactions that make room
 //	memory.go         the memory of keys and of deletions
 //	watched.go        the memory of a deletion's events
 //	treequota.go    room in the v2 quota for shared keys

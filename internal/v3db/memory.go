@@ -1,26 +1,22 @@
 package v3db
 
 import (
-	"fmt"
-	"math"
+	"bytes"
+	"hash/maphash"
+	"maps"
 	"sync/atomic"
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
-	"pando/store"
-	"pando/store/quota"
 )
 
-// The memory of the keys is counted, and not measured. The heap also holds garbage and the requests
-// of clients, and a start has neither. The counts decide only what this member proposes.
+// This file counts the memory of the v3 keys. quota.Account says how much they may take.
 
 // These are about the bytes that mvcc and the lessor hold until a compaction or a revocation.
 const (
 	keyMemory       = 168 // beside the name
 	revisionMemory  = 24
-	tombstoneMemory = 40 // beside its revision
+	tombstoneMemory = 56 // beside its revision
+	deletedMemory   = 32 // for an entry of indexMemory.deleted
 	leaseMemory     = 400
 	attachedMemory  = 120 // for a key with a lease, beside another copy of the name
 )
@@ -36,63 +32,109 @@ func nameMemory(length int) int64 {
 func deletionWork(nameLength int) int64 { return int64(700 + 3*nameLength) }
 
 // indexMemory counts the bytes of mvcc's index, for one file. The lock of the file's write
-// transaction guards the calls of wrote, reached and removed.
+// transaction guards the calls of its methods. Any goroutine may read the atomic fields.
 type indexMemory struct {
-	bytes atomic.Int64
-	// compacted is the revision of the last compaction that has passed all its records.
-	compacted int64
-	wide      wideRevisions
+	keys     atomic.Int64 // the names of the keys that exist, each with its latest revision
+	history  atomic.Int64 // everything else, which a compaction frees
+	puts     atomic.Int64 // how many have been carried out
+	finished atomic.Int64 // the revision of the last compaction that has passed all its records
+
+	// deleted has the revision of each deletion that is still its key's last change, by the hash of
+	// the name. mvcc holds such a name already when the key is created again.
+	deleted  map[uint64]int64
+	released int // entries that have left that map
+	wide     wideRevisions
 }
+
+var nameSeed = maphash.MakeSeed()
+
+func newIndexMemory(compacted int64) *indexMemory {
+	m := &indexMemory{deleted: map[uint64]int64{}}
+	m.finished.Store(compacted)
+	return m
+}
+
+// creates reports whether a record is the first version of its key.
+func creates(record []byte) bool { return bytes.Equal(recordField(record, versionField), []byte{1}) }
 
 // wrote counts a new record.
-func (m *indexMemory) wrote(change, record []byte, created bool) {
-	m.stored(change, record)
+func (m *indexMemory) wrote(change, name []byte, created bool) {
+	m.stored(change, name, created)
+	if mvcc.IsTombstone(change) {
+		m.countKey(name, -1)
+		return
+	}
+	m.puts.Add(1)
 	if created {
-		m.bytes.Add(nameMemory(len(recordField(record, keyField))))
+		m.countKey(name, 1)
 	}
 }
 
-// found counts records that a start reads. The name of a key that still exists is left to countKeys.
+// found counts records that a start reads. The keys that still exist are left to countKeys.
 func (m *indexMemory) found(changes, records [][]byte) {
 	for i, change := range changes {
-		m.stored(change, records[i])
-		m.bytes.Add(m.deletedName(change, records[i]))
+		m.stored(change, recordField(records[i], keyField), creates(records[i]))
 	}
 }
 
-func (m *indexMemory) stored(change, record []byte) {
-	m.bytes.Add(recordMemory(change))
-	if at := mvcc.BytesToRev(change); at.Sub >= narrowChanges {
-		m.wide.add(at.Main, recordField(record, keyField), m.compacted)
+// stored counts a record as history, and so the name that the record deletes.
+func (m *indexMemory) stored(change, name []byte, created bool) {
+	m.history.Add(recordMemory(change))
+	at := mvcc.BytesToRev(change)
+	switch {
+	case created:
+		m.releaseName(name, at.Main)
+	case mvcc.IsTombstone(change) && at.Main > m.finished.Load():
+		m.deleted[maphash.Bytes(nameSeed, name)] = at.Main
+		m.history.Add(nameMemory(len(name)) + deletedMemory)
+	}
+	if at.Sub >= narrowChanges {
+		m.wide.add(at.Main, name, m.finished.Load())
 	}
 }
 
-// countKeys counts the names of the keys that exist at a start.
+// releaseName stops counting a name as history, if its last change is a deletion up to a revision.
+func (m *indexMemory) releaseName(name []byte, upTo int64) {
+	hash := maphash.Bytes(nameSeed, name)
+	if deletion, found := m.deleted[hash]; found && deletion <= upTo {
+		delete(m.deleted, hash)
+		m.history.Add(-nameMemory(len(name)) - deletedMemory)
+		m.released++
+	}
+}
+
+// countKey counts a key that begins to exist (sign is 1), or ends (-1).
+func (m *indexMemory) countKey(name []byte, sign int64) {
+	m.keys.Add(sign * (nameMemory(len(name)) + revisionMemory))
+	m.history.Add(-sign * revisionMemory)
+}
+
+// countKeys counts the keys that exist at a start. It needs no lock.
 func (m *indexMemory) countKeys(keys mvcc.ReadView) {
-	var sum int64
 	for kv := range eachKey(keys, "\x00", "\x00", false) {
-		sum += nameMemory(len(kv.Key))
+		m.countKey(kv.Key, 1)
 	}
-	m.bytes.Add(sum)
 }
 
-// reached releases a deleted key's name when a compaction first reads the tombstone. mvcc keeps the
+// reached releases a deleted key's name when a compaction reads the tombstone. mvcc keeps the
 // tombstones of the compacted revision itself, and a cluster that refuses puts gets no later revision.
 func (m *indexMemory) reached(changes, records [][]byte) {
 	for i, change := range changes {
-		m.bytes.Add(-m.deletedName(change, records[i]))
+		if mvcc.IsTombstone(change) {
+			m.releaseName(recordField(records[i], keyField), revisionOf(change))
+		}
 	}
 }
 
 // removed releases a record that a compaction deletes.
-func (m *indexMemory) removed(change []byte) { m.bytes.Add(-recordMemory(change)) }
+func (m *indexMemory) removed(change []byte) { m.history.Add(-recordMemory(change)) }
 
-// deletedName is the memory of the key of a tombstone that no compaction has passed, and otherwise 0.
-func (m *indexMemory) deletedName(change, record []byte) int64 {
-	if !mvcc.IsTombstone(change) || revisionOf(change) <= m.compacted {
-		return 0
+// compacted is called in the last step of a compaction.
+func (m *indexMemory) compacted(revision int64) {
+	m.finished.Store(revision)
+	if m.released > len(m.deleted) { // a map never shrinks
+		m.deleted, m.released = maps.Collect(maps.All(m.deleted)), 0
 	}
-	return nameMemory(len(recordField(record, keyField)))
 }
 
 func recordMemory(change []byte) int64 {
@@ -102,47 +144,9 @@ func recordMemory(change []byte) int64 {
 	return revisionMemory
 }
 
-// memoryRoom decides which proposals fit into the memory. Any goroutine may use it.
-type memoryRoom struct {
-	machine int64 // the bytes of the machine or the container
-	index   atomic.Pointer[indexMemory]
-	leases  *Leases
-	v2      *store.Store
-}
-
-func newMemoryRoom(o Options, leases *Leases) *memoryRoom {
-	m := &memoryRoom{machine: o.MemoryBytes, leases: leases, v2: o.Store}
-	if m.machine == 0 {
-		m.machine = math.MaxInt64
-	}
-	m.index.Store(&indexMemory{})
-	return m
-}
-
-// used is the memory of the keys, their revisions and the leases.
-func (m *memoryRoom) used() int64 { return m.index.Load().bytes.Load() + m.leases.memory() }
-
-// besideV2 is what the v2 keys leave of five eighths of the memory. The other three eighths are for
-// the log, the clients, compaction and garbage.
-func (m *memoryRoom) besideV2() int64 { return m.machine/8*5 - quota.Used(m.v2.View()) }
-
-// shortage says why more bytes of keys do not fit, and what to do; "" if they fit.
-func (m *memoryRoom) shortage(more int64) string {
-	used, allowed := m.used(), min(m.machine/2, max(m.machine/8, m.besideV2()))
-	if used+more <= allowed {
-		return ""
-	}
-	return fmt.Sprintf("the keys, their revisions and the leases take %d MiB of memory, and may take %d of this machine's %d MiB: "+
-		"delete keys with `pando rm --v3 -r` and compact the history, or add memory", used>>20, allowed>>20, m.machine>>20)
-}
-
-// checkWork refuses a request whose work does not fit beside the keys and the work of other
-// requests. Some room is always left, so that a full member can delete.
-func (m *memoryRoom) checkWork(work, others int64) error {
-	free := max(m.machine/16, m.besideV2()-m.used()) - others
-	if work <= free {
-		return nil
-	}
-	return status.Errorf(codes.ResourceExhausted, "etcdserver: the request needs %d MiB of memory, and %d MiB are free: "+
-		"change fewer keys at a time, as `pando rm --v3 -r` does", (work-1)>>20+1, max(free, 0)>>20)
+// Memory implements quota.V3. It counts the keys, their revisions and the leases.
+func (p *Space) Memory() (all, history int64) {
+	index := p.index.Load()
+	history = index.history.Load()
+	return index.keys.Load() + history + p.leases.memory(), history
 }

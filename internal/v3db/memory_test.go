@@ -46,11 +46,11 @@ func TestAStartCountsTheSameMemory(t *testing.T) {
 				do(&pb.InternalRaftRequest{Put: &pb.PutRequest{Key: key, Lease: lease}})
 			}
 		}
-		running := d.space.memory.used()
+		running, history := d.space.Memory()
 		closed(t, d)
 		d = opened(t, path, index)
-		if counted := d.space.memory.used(); counted != running || counted == 0 {
-			t.Fatalf("a start counts %d bytes, want the %d that were counted before", counted, running)
+		if counted, old := d.space.Memory(); counted != running || old != history || counted == 0 {
+			t.Fatalf("a start counts %d bytes with %d of history, want %d with %d as before", counted, old, running, history)
 		}
 	}
 }
@@ -110,5 +110,18 @@ func TestOverlapOfRanges(t *testing.T) {
 				t.Errorf("%q overlap in %q (%t), want %q", pair, got, ok, c.want)
 			}
 		}
+	}
+}
+
+func TestANameIsCountedOnce(t *testing.T) {
+	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
+	name := strings.Repeat("n", 200)
+	for range 100 {
+		mustApply(t, d, putting(name, ""))
+		mustApply(t, d, deleting(name, ""))
+	}
+	want := nameMemory(len(name)) + deletedMemory + 100*(2*revisionMemory+tombstoneMemory)
+	if all, history := d.space.Memory(); all != want || history != want {
+		t.Errorf("%d bytes are counted, with %d of history; want %d for both", all, history, want)
 	}
 }

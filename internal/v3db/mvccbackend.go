@@ -27,7 +27,7 @@ var compactionPace = mvcc.StoreConfig{
 
 // openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.
 func (d *Database) openKeys(b backend.Backend) error {
-	memory := &indexMemory{compacted: finishedCompaction(b)}
+	memory := newIndexMemory(finishedCompaction(b))
 	tx := &mvccTx{BatchTx: b.BatchTx(), file: b, latest: &d.revision, counts: d.counts, memory: memory, check: d.checkRevisions}
 	file := mvccBackend{b, tx, &scanTx{b.ReadTx(), d, memory}}
 	d.counts.Suspend()
@@ -37,7 +37,7 @@ func (d *Database) openKeys(b backend.Backend) error {
 		return err
 	}
 	memory.countKeys(d.kv)
-	d.space.memory.index.Store(memory)
+	d.space.index.Store(memory)
 	d.revision.Store(d.kv.Rev())
 	d.counts.Resume(d.kv.Rev())
 	return nil
@@ -101,13 +101,13 @@ type mvccTx struct {
 func (t *mvccTx) UnsafeSeqPut(bucket backend.Bucket, key, value []byte) {
 	if bucket.ID() == schema.Key.ID() {
 		t.writing = mvcc.BytesToRev(key).Main
-		name, created := recordField(value, keyField), bytes.Equal(recordField(value, versionField), []byte{1})
+		name, created := recordField(value, keyField), creates(value)
 		if mvcc.IsTombstone(key) {
 			t.counts.Change(t.writing, name, -1)
 		} else if created {
 			t.counts.Change(t.writing, name, 1)
 		}
-		t.memory.wrote(key, value, created)
+		t.memory.wrote(key, name, created)
 	}
 	t.BatchTx.UnsafeSeqPut(bucket, key, value)
 }
@@ -128,7 +128,6 @@ func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64
 	if compacts {
 		t.preload(key, end, limit)
 		if revision := int64(binary.BigEndian.Uint64(end)) - 1; revision != t.compacting {
-			t.memory.compacted = max(t.memory.compacted, t.compacting)
 			t.compacting, t.spared = revision, nil
 		}
 	}
@@ -138,6 +137,14 @@ func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64
 		t.memory.reached(keys, values)
 	}
 	return keys, values
+}
+
+// UnsafePut implements backend.BatchTx. mvcc marks the end of a compaction with it.
+func (t *mvccTx) UnsafePut(bucket backend.Bucket, key, value []byte) {
+	if bucket.ID() == schema.Meta.ID() && bytes.Equal(key, schema.FinishedCompactKeyName) {
+		t.memory.compacted(revisionOf(value))
+	}
+	t.BatchTx.UnsafePut(bucket, key, value)
 }
 
 // preload reads the records of a compaction's next step without the lock, so that no write waits

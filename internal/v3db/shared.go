@@ -203,8 +203,8 @@ func (d *Database) reserveShared(need cost) (release func(), err error) {
 	return func() { d.space.release(need) }, nil
 }
 
-// NearQuota reports whether Reserve may have to wait for a commit of the file to judge a put.
+// NearQuota reports whether Reserve may have to wait for a commit or a compaction to judge a put.
 func (d *Database) NearQuota() bool {
-	b, quota := d.backend(), d.options.QuotaBytes
-	return b != nil && quota > 0 && b.SizeInUse()+maxUnsaved > quota/4*3
+	quota := d.options.QuotaBytes
+	return d.space.fullness() > crowded || (quota > 0 && d.Size()+maxUnsaved > quota/4*3)
 }

@@ -1,6 +1,7 @@
 package v3db
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"sync"
@@ -8,11 +9,15 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.uber.org/zap"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"pando/internal/host"
 	"pando/internal/host/diskspace"
 	"pando/internal/logging"
+	"pando/store/quota"
 )
 
 // Space decides which proposals have room, in the quota, the memory and the disk. Any goroutine may use it.
@@ -20,9 +25,15 @@ type Space struct {
 	file    *liveFile
 	disk    *diskRoom
 	records *recordLog
-	memory  *memoryRoom
+	leases  *Leases
+	keys    func() mvcc.WatchableKV
+	account *quota.Account
 	quota   int64 // 0: there is none
 	log     *zap.Logger
+
+	index     atomic.Pointer[indexMemory] // of the file that is in use
+	compactor atomic.Pointer[compactor]   // nil unless the member may drop its history
+	patience  time.Duration               // of a write that waits for a compaction
 
 	mu     sync.Mutex // may be held while the file commits
 	wanted int64      // by a request beyond the quota. Until it would fit, smaller ones are refused, too, and there is an alarm
@@ -49,59 +60,131 @@ func (p *Space) DiskShort() bool {
 	return p.file.IsOpen() && diskspace.Free(filepath.Dir(p.file.path)) < diskspace.LeftByPuts
 }
 
-// reserve keeps room for an entry, if there is some. Entries that make room go on for as
-// long as possible.
+// lack is the reason why an entry has no room. The zero value means that it has room.
+type lack struct {
+	why     string // says what to do, too
+	history bool   // a compaction may help
+}
+
+// reserve keeps room for an entry, if there is some or a compaction makes some. Entries that make
+// room go on for as long as possible.
 func (p *Space) reserve(need cost) bool {
 	if p.disk.Paused() != nil {
 		return false
 	}
+	var missing lack
+	short := func() bool {
+		missing = p.take(need)
+		return missing.history
+	}
+	if short() {
+		p.MakeRoom(short)
+	}
+	if missing.why == "" {
+		return true
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if why := p.shortage(need); why != "" {
-		p.tell(why)
-		p.alarm.Store(int32(NoSpaceRaised))
-		return false
+	p.tell(missing.why)
+	p.alarm.Store(int32(NoSpaceRaised))
+	return false
+}
+
+// take is one attempt of reserve.
+func (p *Space) take(need cost) lack {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if missing := p.shortage(need); missing.why != "" {
+		return missing
 	}
 	if need.values > 0 {
 		p.tell("")
 		p.alarm.Store(int32(NoSpaceMeasured))
+		p.foundRoom()
 	}
 	p.reserved(need)
-	return true
+	return lack{}
+}
+
+// checkWork refuses a request that this member could not carry out beside the keys and the work of
+// other requests.
+func (p *Space) checkWork(need cost) error {
+	const smallWork = 256 << 10 // is not even refused while a large request takes all the room
+	if need.work <= smallWork {
+		return nil
+	}
+	var free int64
+	short := func() bool {
+		others := p.reserved(cost{}).work
+		now, withoutHistory := p.account.RoomForWork()
+		free = now - others
+		return need.work > free && need.work <= withoutHistory-others
+	}
+	if short() {
+		p.MakeRoom(short)
+	}
+	if need.work <= free {
+		return nil
+	}
+	return status.Errorf(codes.ResourceExhausted, "etcdserver: the request needs %d MiB of memory, and %d MiB are free: "+
+		"change fewer keys at a time, as `pando rm --v3 -r` does", (need.work-1)>>20+1, max(free, 0)>>20)
+}
+
+// shortage says why an entry has no room. The caller holds mu.
+func (p *Space) shortage(need cost) lack {
+	if need.values > 0 {
+		if missing := cmp.Or(p.quotaShortage(need), p.memoryShortage(need)); missing.why != "" {
+			return missing
+		}
+	}
+	return lack{why: p.diskShortage(need)}
+}
+
+// openFile returns the file and its size, which is 0 before the database is open.
+func (p *Space) openFile() (b backend.Backend, size int64) {
+	if b = p.file.backend(); b != nil && p.file.IsOpen() {
+		size = b.Size()
+	}
+	return b, size
+}
+
+func (p *Space) quotaShortage(need cost) lack {
+	b, size := p.openFile()
+	if p.quota <= 0 || size == 0 {
+		return lack{}
+	}
+	used := p.exceed(b, p.quota, need.values)
+	if used == 0 {
+		return lack{}
+	}
+	return lack{
+		why: fmt.Sprintf("%d bytes are in use, %d more are wanted, and --quota-backend-bytes allows %d: "+
+			"delete keys and compact the history, or allow more", used, need.values, p.quota),
+		history: need.values < p.quota && p.index.Load().history.Load() > 0, // nobody knows the history's size in the file
+	}
 }
 
 // usualIndex is more than an ordinary request adds to the index. Each request needs at least this
 // much room, so that all of them are refused together, and the alarm lasts as long as the refusals.
 const usualIndex = 64 << 10
 
-// checkWork refuses a request that this member could not carry out within its memory.
-func (p *Space) checkWork(need cost) error {
-	const smallWork = 256 << 10 // is not even refused while a large request takes all the room
-	if need.work <= smallWork {
-		return nil
+func (p *Space) memoryShortage(need cost) lack {
+	used, history := p.Memory()
+	allowed := p.account.RoomForV3()
+	excess := used + p.reserved(cost{}).index + max(need.index, usualIndex) - allowed
+	if excess <= 0 {
+		return lack{}
 	}
-	return p.memory.checkWork(need.work, p.reserved(cost{}).work)
+	return lack{
+		why: fmt.Sprintf("the keys, their revisions and the leases take %d MiB of memory, and may take %d of this machine's %d MiB: "+
+			"delete keys with `pando rm --v3 -r` and compact the history, or add memory", used>>20, allowed>>20, p.account.Machine()>>20),
+		history: excess <= history,
+	}
 }
 
-// shortage says why an entry has no room, and what to do; "" if it has. The caller holds mu.
-func (p *Space) shortage(need cost) string {
-	var size int64
-	b, quota := p.file.backend(), p.quota
-	if p.file.IsOpen() && b != nil {
-		size = b.Size()
-	}
-	if quota > 0 && size > 0 && need.values > 0 {
-		if used := p.exceed(b, quota, need.values); used > 0 {
-			return fmt.Sprintf("%d bytes are in use, %d more are wanted, and --quota-backend-bytes allows %d: "+
-				"delete keys and compact the history, or allow more", used, need.values, quota)
-		}
-	}
+func (p *Space) diskShortage(need cost) string {
+	b, size := p.openFile()
 	all := need.plus(p.reserved(cost{}))
-	if need.values > 0 {
-		if why := p.memory.shortage(all.index + max(0, usualIndex-need.index)); why != "" {
-			return why
-		}
-	}
 	disk := p.disk.forecast(size, 0)
 	wanted := diskspace.LeftByPuts + pageFactor*all.total()
 	if disk.Free >= wanted {

@@ -105,7 +105,7 @@ func (d *Database) SeesWideRevision(key, end []byte, from int64) bool {
 	if len(end) == 0 {
 		return false
 	}
-	watched, w := keyRange{string(key), string(end)}, &d.space.memory.index.Load().wide
+	watched, w := keyRange{string(key), string(end)}, &d.space.index.Load().wide
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.ContainsFunc(w.all, func(r wideRevision) bool {

@@ -24,22 +24,22 @@ type lock struct {
 // mayUseRoomForLocks reports whether a plan adds only small keys with a TTL, and they fit into the
 // room above the quota. A flood of such keys crowds its directory or makes new ones, and so gets
 // little of that room. The directory of an expired key is still there.
-func (q *Quota) mayUseRoomForLocks(p *Plan, after int64) bool {
-	room, others := q.limit/4, p.total
+func (q *Quota) mayUseRoomForLocks(p *Plan, after, limit int64) bool {
+	room, others := limit/4, p.total
 	for _, l := range p.locks {
-		if q.crowded(p.view, l) {
+		if q.crowded(p.view, l, limit) {
 			return false
 		}
 		if l.newDirs {
-			room = q.limit / lockShare
+			room = limit / lockShare
 		}
 		others -= l.bytes
 	}
-	return others <= 0 && p.total <= smallKey && after <= q.limit+room
+	return others <= 0 && p.total <= smallKey && after <= limit+room
 }
 
 // crowded reports whether the keys with a TTL in a lock's directory may have used up their share.
-func (q *Quota) crowded(v *store.View, l lock) bool {
+func (q *Quota) crowded(v *store.View, l lock, limit int64) bool {
 	weight := l.in.Weight()
 	if l.in == keysOf(v) {
 		weight = q.survey.of(v).loose
@@ -47,5 +47,5 @@ func (q *Quota) crowded(v *store.View, l lock) bool {
 	if !l.leased {
 		weight = min(weight, l.in.Expiring()*smallKey)
 	}
-	return weight > q.limit/lockShare
+	return weight > limit/lockShare
 }

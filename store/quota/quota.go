@@ -1,9 +1,10 @@
-// Package quota bounds the memory that the v2 keys take.
+// Package quota bounds the memory that the keys take. An Account divides the memory between the two
+// APIs, and a Quota decides which v2 writes fit.
 //
 // The member that takes a write decides before it proposes, by its published state and its own writes
 // in flight. A committed entry is always applied. A write that makes the tree no larger is allowed.
 //
-// The last eighth is kept for small top-level directories, also while the others are above the quota.
+// The last eighth of the quota is kept for small top-level directories, also while the others are above the quota.
 // Small keys with a TTL have some room above the quota. So neither a neighbour nor an upgrade keeps
 // a program from taking its lock.
 package quota
@@ -35,12 +36,12 @@ const (
 
 // Quota is that of one member. Any goroutine may call its methods. A nil Quota allows everything.
 type Quota struct {
-	store *store.Store
-	limit int64
-	// brink is the weight from which on even a first TTL counts as growth.
-	brink int64
-	users int64 // see host.MemoryLimit.Users
-	log   *zap.Logger
+	store   *store.Store
+	account *Account
+	most    int64 // the quota, before the account lowers it
+	usual   int64 // most, or the default quota if that is larger
+	users   int64 // see host.MemoryLimit.Users
+	log     *zap.Logger
 
 	inFlight atomic.Int64
 	refused  atomic.Uint64
@@ -52,15 +53,21 @@ type Quota struct {
 }
 
 // New returns a quota of so many bytes. With 0 it follows the memory limit, and with less there is none.
-func New(s *store.Store, bytes int64, l host.MemoryLimit, log *zap.Logger) *Quota {
+func New(a *Account, bytes int64, l host.MemoryLimit, log *zap.Logger) *Quota {
 	if bytes < 0 {
 		return nil
 	}
-	limit := min(cmp.Or(bytes, l.Tree()), math.MaxInt64/2)
+	most := min(cmp.Or(bytes, l.Tree()), math.MaxInt64/2)
 	return &Quota{
-		store: s, limit: limit, brink: max(limit, l.Tree()) / 4 * 5, users: l.Users(), log: log,
+		store: a.v2, account: a, most: most, usual: max(most, l.Tree()), users: l.Users(), log: log,
 		byDir: map[string]int64{}, warning: rate.Sometimes{Interval: time.Minute},
 	}
+}
+
+// limit is the quota beside the v3 keys that there are now.
+func (q *Quota) limit() int64 {
+	v3, _ := q.account.v3.Memory()
+	return q.account.room(q.most, v3)
 }
 
 // Used is what the keys of a state count against a quota, in bytes.
@@ -78,7 +85,7 @@ func (q *Quota) Usage() (limit int64, refused uint64) {
 	if q == nil {
 		return 0, 0
 	}
-	return q.limit, q.refused.Load()
+	return q.limit(), q.refused.Load()
 }
 
 // Reservation is the room of a write in flight. The zero value is none.
@@ -107,7 +114,7 @@ func (q *Quota) count(p *Plan, sign int64) {
 	}
 }
 
-// ReserveFor is Reserve for a v2 command. It costs next to nothing while half of the quota is free.
+// ReserveFor is Reserve for a v2 command, but never waits. It costs next to nothing while half of the quota is free.
 func (q *Quota) ReserveFor(c *store.Command) (r Reservation, refusal *store.Error) {
 	if q == nil || c.Method != store.MethodPut && c.Method != store.MethodPost {
 		return r, nil
@@ -118,11 +125,12 @@ func (q *Quota) ReserveFor(c *store.Command) (r Reservation, refusal *store.Erro
 	}
 	p := q.Plan()
 	p.Command(c)
-	return q.Reserve(p)
+	r, refusal, _ = q.attempt(p)
+	return r, refusal
 }
 
 func (q *Quota) reserveInFirstHalf(bytes int64) bool {
-	fits := q.inFlight.Load()+Used(q.store.View())+bytes <= q.limit/2
+	fits := q.inFlight.Load()+Used(q.store.View())+bytes <= q.limit()/2
 	if fits {
 		q.inFlight.Add(bytes)
 	}
@@ -145,37 +153,72 @@ func (q *Quota) CheckUsers(c *store.Command) error {
 	return nil
 }
 
-// Reserve keeps room for a plan, or says why there is none. The caller may catch up and try again.
-// It passes a refusal that it gives to a client through Refused.
-func (q *Quota) Reserve(p *Plan) (Reservation, *store.Error) {
+// Reserve keeps room for a plan, or says why there is none. If v3's history takes that room, Reserve
+// waits for a compaction. The caller may catch up and try again. It passes a refusal that it gives to
+// a client through Refused.
+func (q *Quota) Reserve(p *Plan) (r Reservation, refusal *store.Error) {
+	short := func() (historyInTheWay bool) {
+		r, refusal, historyInTheWay = q.attempt(p)
+		return historyInTheWay
+	}
+	if short() {
+		q.account.v3.MakeRoom(short)
+	}
+	return r, refusal
+}
+
+// attempt is Reserve without the wait.
+func (q *Quota) attempt(p *Plan) (_ Reservation, refusal *store.Error, historyInTheWay bool) {
 	if p.total <= 0 {
-		return Reservation{}, nil
+		return Reservation{}, nil, false
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	inFlight := q.inFlight.Load() // first: a write is published before it is released
 	v := q.store.View()
-	after, common := Used(v)+inFlight+p.total, q.limit-q.limit/8
-	fits := after <= common || p.total <= p.forTTLs && after <= q.brink
-	if !fits && !q.mayUseLastEighth(v, p, after) && !q.mayUseRoomForLocks(p, after) {
-		const cause = "the v2 keys take %d bytes, and %d more are wanted; --quota-v2-bytes allows %d, " +
-			"of which %d are kept for top-level directories below 1 MiB"
-		return Reservation{}, store.NewError(store.CodeQuotaExceeded, fmt.Sprintf(cause, after-p.total, p.total, q.limit, q.limit/8), v.Index)
+	after := Used(v) + inFlight + p.total
+	v3, history := q.account.v3.Memory()
+	if !q.fits(v, p, after, v3) {
+		return Reservation{}, q.refusal(v, after-p.total, p.total), q.fits(v, p, after, v3-history)
 	}
 	q.inFlight.Add(p.total)
 	q.count(p, 1)
 	p.view, p.made, p.locks = nil, nil, nil // a write in flight holds no old state
-	return Reservation{p.total, p}, nil
+	return Reservation{p.total, p}, nil, false
+}
+
+// fits reports whether a plan has room while the v3 half takes so many bytes. after is the weight of
+// the keys with the plan.
+func (q *Quota) fits(v *store.View, p *Plan, after, v3 int64) bool {
+	limit := q.account.room(q.most, v3)
+	brink := q.account.room(q.usual, v3) / 4 * 5 // from here on, even a first TTL counts as growth
+	switch {
+	case after <= limit-limit/8:
+		return true
+	case p.total <= p.forTTLs && after <= brink:
+		return true
+	}
+	return q.mayUseLastEighth(v, p, after, limit) || q.mayUseRoomForLocks(p, after, limit)
+}
+
+func (q *Quota) refusal(v *store.View, used, wanted int64) *store.Error {
+	limit, allows := q.limit(), "--quota-v2-bytes allows"
+	if limit < q.most {
+		allows = "the memory that the v3 keys leave allows"
+	}
+	const cause = "the v2 keys take %d bytes, and %d more are wanted; %s %d, " +
+		"of which %d are kept for top-level directories below 1 MiB"
+	return store.NewError(store.CodeQuotaExceeded, fmt.Sprintf(cause, used, wanted, allows, limit, limit/8), v.Index)
 }
 
 // mayUseLastEighth reports whether a plan leaves its directories small, and there is room for such.
-func (q *Quota) mayUseLastEighth(v *store.View, p *Plan, after int64) bool {
+func (q *Quota) mayUseLastEighth(v *store.View, p *Plan, after, limit int64) bool {
 	for dir, bytes := range p.growth {
 		if bytes > 0 && q.weight(v, dir)+bytes >= smallDirectory {
 			return false
 		}
 	}
-	if after <= q.limit {
+	if after <= limit {
 		return true
 	}
 	small := q.survey.of(v).small + p.total
@@ -184,7 +227,7 @@ func (q *Quota) mayUseLastEighth(v *store.View, p *Plan, after int64) bool {
 			small += bytes
 		}
 	}
-	return small <= q.limit/8
+	return small <= limit/8
 }
 
 // Refused counts a refusal and returns it. Now and then the log names the largest directories, which

@@ -39,7 +39,7 @@ func counted(dir string, n *tree.Node) (sum int64) {
 func TestPlanForeseesTheWeight(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		s := store.New(store.Options{})
-		q := New(s, 0, 1<<30, zap.NewNop())
+		q := New(NewAccount(s, 0), 0, 1<<30, zap.NewNop())
 		for range 60 {
 			c := put(rapid.StringMatching(`(/(a|a-rather-long-name|_c)){1,4}/?`).Draw(t, "key"), rapid.SampledFrom([]int{0, 1, 500}).Draw(t, "size"))
 			c.Method = rapid.SampledFrom([]string{"PUT", "PUT", "POST", "DELETE"}).Draw(t, "method")
@@ -94,7 +94,7 @@ func TestWhoHasRoom(t *testing.T) {
 		"directories on the way count": {map[string]int{"/big/k": 7*m - 100*k}, nil, put("/big"+strings.Repeat("/d", 1000), 1), false},
 	} {
 		s := store.New(store.Options{})
-		q := New(s, 8*m, 1<<30, zap.NewNop())
+		q := New(NewAccount(s, 0), 8*m, 1<<30, zap.NewNop())
 		for key, size := range c.stored {
 			apply(s, put(key, size))
 		}
@@ -128,7 +128,7 @@ func TestNeighbourCannotTakeTheRoomOfALock(t *testing.T) {
 		{"/lock", "/job%d/out", late},
 	} {
 		s := store.New(store.Options{})
-		q := New(s, limit, 1<<30, zap.NewNop())
+		q := New(NewAccount(s, 0), limit, 1<<30, zap.NewNop())
 		write := func(key string, size int, expiration int64) bool {
 			command := put(key, size)
 			command.Expiration = expiration
@@ -160,7 +160,7 @@ func TestNeighbourCannotTakeTheRoomOfALock(t *testing.T) {
 
 // BenchmarkReserve is what the quota adds to an ordinary PUT.
 func BenchmarkReserve(b *testing.B) {
-	q, c := New(store.New(store.Options{}), 0, 1<<30, zap.NewNop()), put("/service/batman/leader", 100)
+	q, c := New(NewAccount(store.New(store.Options{}), 0), 0, 1<<30, zap.NewNop()), put("/service/batman/leader", 100)
 	for b.Loop() {
 		room, _ := q.ReserveFor(&c)
 		q.Release(room)

@@ -7,8 +7,8 @@ import (
 	"pando/store/txn"
 )
 
-// ReserveGross is Reserve for all that a transaction adds, without regard to what it removes. A
-// refusal is for the operation with which it begins to grow.
+// ReserveGross is Reserve for all that a transaction adds, without regard to what it removes. It
+// never waits. A refusal is for the operation with which it begins to grow.
 func (q *Quota) ReserveGross(ops txn.Ops) (_ Reservation, op int, refusal *store.Error) {
 	if q == nil {
 		return Reservation{}, 0, nil
@@ -31,7 +31,7 @@ func (q *Quota) ReserveGross(ops txn.Ops) (_ Reservation, op int, refusal *store
 			p.Command(c)
 		}
 	}
-	r, refusal := q.Reserve(p)
+	r, refusal, _ := q.attempt(p)
 	return r, op, refusal
 }
 

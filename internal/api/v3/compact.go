@@ -65,10 +65,37 @@ func (s *Server) forget(revision int64) {
 	if s.options.KeepByDefault && (s.etcd3() != "" || !s.compactionPays()) {
 		return
 	}
-	_, err := s.Compact(s.life, &pb.CompactionRequest{Revision: revision, Physical: true})
-	if err != nil && !errors.Is(err, rpctypes.ErrGRPCCompacted) && s.life.Err() == nil { // a client may have been faster
-		s.log.Warn("cannot compact the history, will retry", zap.Int64("revision", revision), zap.Error(err))
+	s.compactTo(&pb.CompactionRequest{Revision: revision, Physical: true})
+}
+
+// compactForRoom gives up history whenever this member needs the room, until Close. The history
+// stays if the operator has set a retention, or etcd members share it.
+func (s *Server) compactForRoom() {
+	if !s.options.KeepByDefault || !wait.For(s.life, s.db.Opened()) || !wait.For(s.life, s.member.Opened()) {
+		return
 	}
+	s.db.Space().DropHistory(s.life, func(revision int64) bool {
+		if s.serving().Err() != nil || s.etcd3() != "" || !s.member.Healthy() {
+			return false
+		}
+		if dropped, ok := s.lines.Allow("compacting early"); ok {
+			s.log.Info("compacting the history early, because the memory or the quota is nearly full",
+				zap.Int64("revision", revision), dropped)
+		}
+		return s.compactTo(&pb.CompactionRequest{Revision: revision})
+	})
+}
+
+// compactTo proposes one of the member's own compactions, and reports whether the revision is compacted.
+func (s *Server) compactTo(r *pb.CompactionRequest) bool {
+	_, err := s.Compact(s.life, r)
+	if err == nil || errors.Is(err, rpctypes.ErrGRPCCompacted) { // a client or a member may have been faster
+		return true
+	}
+	if s.life.Err() == nil {
+		s.warnSeldom("cannot compact the history, will retry", zap.Int64("revision", r.Revision), zap.Error(err))
+	}
+	return false
 }
 
 // compactionPays reports whether any member needs the space. Members may have different limits.

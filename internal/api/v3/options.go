@@ -37,7 +37,7 @@ type Options struct {
 	KeepTime      time.Duration
 	KeepRevisions int64
 	// KeepByDefault says that the user has not set the retention. Automatic compaction then skips a
-	// small history, and a cluster with etcd members.
+	// small history, and a cluster with etcd members. It also comes early when room is short.
 	KeepByDefault bool
 
 	ProgressInterval          time.Duration // between two answers to a quiet watch that asked for them

@@ -81,6 +81,7 @@ func NewServer(m Member, d *v3db.Database, o Options) *Server {
 	s.wg.Go(s.primary.endLeases)
 	s.wg.Go(renewer.renewLeases)
 	s.wg.Go(s.compactAlone)
+	s.wg.Go(s.compactForRoom)
 	s.wg.Go(defragmenter.Run)
 	return s
 }

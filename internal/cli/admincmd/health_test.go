@@ -14,7 +14,7 @@ import (
 
 func TestHealthNamesAlarm(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--quota-backend-bytes=500000"}})
+	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--quota-backend-bytes=500000", "--auto-compaction-retention=0"}})
 	c := content.Connect(t, s.Endpoint)
 	server.Until(t, "the alarm", func() bool {
 		_, _ = c.Put(t.Context(), "k", strings.Repeat("x", 20000)) // refused in the end

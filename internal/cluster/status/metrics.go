@@ -28,6 +28,7 @@ func (r *Reporter) State() metrics.State {
 		DependsOnOneSite: sites.Danger(r.Member) != "",
 	}
 	now.V2Quota, now.QuotaRefused = r.Member.Quota.Usage()
+	now.KeyMemory, now.KeyMemoryLimit = r.Member.Account.Usage()
 	now.Committed, now.Version, now.ClusterVersion = r.Member.Committed(), etcdversion.Server, v.ClusterVersion()
 	if version := r.V3Version(); version != "" {
 		now.Version = version

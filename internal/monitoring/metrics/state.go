@@ -31,6 +31,8 @@ type State struct {
 	V2Bytes, V2Quota int64 // what counts against the quota of the v2 keys, and that; 0: there is none
 	QuotaRefused     uint64
 
+	KeyMemory, KeyMemoryLimit int64 // of both APIs; see quota.Account
+
 	ClockAhead time.Duration // of the cluster's time
 
 	Version, ClusterVersion string // as /version says; the second is empty until it is decided
@@ -92,9 +94,14 @@ var (
 		"Total size of the names and values of the v2 keys, not counting overhead in memory.")
 	v2Bytes = describe("pando_v2_bytes",
 		"Size of the v2 keys as counted against their quota, including overhead.")
-	v2Quota      = describe("pando_v2_quota_bytes", "The quota of the v2 keys, or 0 if there is no quota.")
+	v2Quota      = describe("pando_v2_quota_bytes", "The quota of the v2 keys, or 0 if there is no quota. Many v3 keys lower it.")
 	quotaRefused = describe("pando_quota_refused_total",
 		"Requests that were refused because they would exceed the quota of the v2 keys (--quota-v2-bytes).")
+	keyMemory = describe("pando_key_memory_bytes",
+		"Memory that is counted for the keys of both APIs, with v3's history and leases.")
+	keyMemoryLimit = describe("pando_key_memory_limit_bytes",
+		"The value of pando_key_memory_bytes at which v3 puts are refused. It is half of the memory, and grows "+
+			"with the v2 keys, usually up to five eighths.")
 	ownClock = describe("pando_clock_difference_seconds",
 		"How far this member's clock is ahead of the cluster's time, negative if it is behind. The members "+
 			"agree on the cluster's time, and use it to expire keys.")
@@ -128,6 +135,8 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 	to.gauge(treeBytes, float64(now.KeyData))
 	to.gauge(v2Bytes, float64(now.V2Bytes))
 	to.gauge(v2Quota, float64(now.V2Quota))
+	to.gauge(keyMemory, float64(now.KeyMemory))
+	to.gauge(keyMemoryLimit, float64(now.KeyMemoryLimit))
 	to.counter(quotaRefused, now.QuotaRefused)
 	to.gauge(ownClock, now.ClockAhead.Seconds())
 	to.gauge(build, 1, version, runtime.Version())

@@ -155,6 +155,38 @@ func TestKeysStopShortOfTheMemory(t *testing.T) {
 	}
 }
 
+func TestKeysThatComeAndGoAreNeverRefused(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	c := startCapped(t)
+	padding := strings.Repeat("n", 100_000)
+	for n := range 400 { // the names count twice as much as there is room for
+		key := fmt.Sprint("/d/", n, padding)
+		must.Return(t)(c.client.Put(server.Context(t), key, ""))
+		must.Return(t)(c.client.Delete(server.Context(t), key))
+	}
+	server.AwaitAnswer(t, c.Endpoint+"/health", 200, "true")
+}
+
+func TestV2KeysFitBehindV3Keys(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	const machine = 128 << 20
+	c := startCapped(t)
+	c.fill(load{nameBytes: 10_000})
+	c.fillV2()
+	c.crashAndStart()
+	used, bound := server.Metric(t, c.Endpoint, "pando_key_memory_bytes"), server.Metric(t, c.Endpoint, "pando_key_memory_limit_bytes")
+	if used < 0.95*bound || bound > machine/8*5 {
+		t.Errorf("%.0f of %.0f bytes are used, want nearly all of at most five eighths", used, bound)
+	}
+	if quota := server.Metric(t, c.Endpoint, "pando_v2_quota_bytes"); quota > machine/7 {
+		t.Errorf("the v2 quota is %.0f bytes, want about an eighth of the memory", quota)
+	}
+	c.removeInSteps()
+	server.Put(t, c.Endpoint, "/v2/more", strings.Repeat("v", 1<<20)) // the deleted names are in its way
+}
+
 func TestPreviousValuesHaveToFit(t *testing.T) {
 	t.Parallel()
 	need.Long(t)

@@ -84,6 +84,22 @@ func TestQuota(t *testing.T) {
 	}
 }
 
+// TestHistoryNeverFillsTheQuota: without a retention, the server makes room by itself.
+func TestHistoryNeverFillsTheQuota(t *testing.T) {
+	t.Parallel()
+	s := start(t, "", fmt.Sprintf("--quota-backend-bytes=%d", quota), unhurried)
+	c, value := connect(t, s), strings.Repeat("x", quota/16)
+	for n := range 50 {
+		if _, err := c.Put(server.Context(t), "big", value); err != nil {
+			t.Fatalf("put %d: %v", n, err)
+		}
+	}
+	s.AwaitLog(t, "compacting the history early")
+	if strings.Contains(s.Log(), "takes no keys") {
+		t.Errorf("the log tells of a refusal:\n%s", s.Log())
+	}
+}
+
 // number is the ID of a member.
 var number = regexp.MustCompile(`memberID:\d+`)
 

@@ -19,8 +19,7 @@ func awaitGauge(t *testing.T, endpoint, name string, value int) {
 // TestGaugesOfLeasesAndRoom: refused requests do not count, and a restart loses no lease.
 func TestGaugesOfLeasesAndRoom(t *testing.T) {
 	t.Parallel()
-	const quota = "--quota-backend-bytes=500000"
-	s := server.Start(t, server.Options{Args: []string{quota}})
+	s := server.Start(t, server.Options{Args: smallQuota})
 	client := connect(t, s)
 	var last clientv3.LeaseID
 	for range 3 {
@@ -41,7 +40,7 @@ func TestGaugesOfLeasesAndRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s = server.Start(t, server.Options{Dir: s.Dir, Args: []string{quota}})
+	s = server.Start(t, server.Options{Dir: s.Dir, Args: smallQuota})
 	awaitGauge(t, s.Endpoint, "pando_v3_leases", 2)
 	client = connect(t, s)
 	server.Until(t, "the quota is reached", func() bool {

@@ -205,7 +205,7 @@ func TestQuarantinedMemberHandsItsLogOver(t *testing.T) {
 
 func TestHealthDuringNoSpace(t *testing.T) {
 	t.Parallel()
-	_, all := withKeys(t, cluster.Options{Size: 1, Args: []string{"--quota-backend-bytes=1000000"}})
+	_, all := withKeys(t, cluster.Options{Size: 1, Args: []string{"--quota-backend-bytes=1000000", "--auto-compaction-retention=0"}})
 	m, kv := all[0], client(t, all[0])
 	server.Until(t, "the quota is used up", func() bool {
 		_, err := kv.Put(server.Context(t), "large", strings.Repeat("x", 100_000))

@@ -1,0 +1,156 @@
+package v3db
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.uber.org/zap"
+
+	"pando/store"
+	"pando/store/quota"
+	"pando/store/share"
+	"pando/test/harness/must"
+)
+
+// tight is a database with little room, which carries out its own compactions at once.
+type tight struct {
+	*Database
+	t           *testing.T
+	compactions []int64
+}
+
+func newTight(t *testing.T, memoryBytes, quotaBytes int64) *tight {
+	v2 := store.New(store.Options{})
+	d := &tight{t: t, Database: New(filepath.Join(t.TempDir(), "db"), share.New(v2), Options{
+		Store: v2, Account: quota.NewAccount(v2, memoryBytes), QuotaBytes: quotaBytes, Patience: time.Hour, Logger: zap.NewNop(),
+	})}
+	must.Succeed(t, d.Begin(0, 4, false))
+	must.Succeed(t, d.Open(5, 1))
+	t.Cleanup(func() { d.Close() })
+	d.space.compactor.Store(newCompactor(t.Context(), func(revision int64) bool {
+		d.compactions = append(d.compactions, revision)
+		mustApply(t, d.Database, &pb.InternalRaftRequest{Compaction: &pb.CompactionRequest{Revision: revision}})
+		return true
+	}))
+	return d
+}
+
+// write carries out a request unless the member refuses it.
+func (d *tight) write(r *pb.InternalRaftRequest) (accepted bool) {
+	need := d.costOf(r, meter{})
+	if !d.space.reserve(need) {
+		return false
+	}
+	defer d.space.release(need)
+	mustApply(d.t, d.Database, r)
+	return true
+}
+
+var longName, longValue = strings.Repeat("n", 20_000), strings.Repeat("v", 50_000)
+
+// eachBound runs a test with a small memory, and with a small quota. About twenty keys of put fit.
+func eachBound(t *testing.T, test func(d *tight, put func(n int) *pb.InternalRaftRequest)) {
+	t.Run("memory", func(t *testing.T) {
+		test(newTight(t, 2<<20, 0), func(n int) *pb.InternalRaftRequest { return putting(fmt.Sprint(n, longName), "") })
+	})
+	t.Run("quota", func(t *testing.T) {
+		test(newTight(t, 0, 1<<20), func(n int) *pb.InternalRaftRequest { return putting(fmt.Sprint(n), longValue) })
+	})
+}
+
+func TestHistoryGoesBeforeAPutIsRefused(t *testing.T) {
+	eachBound(t, func(d *tight, put func(int) *pb.InternalRaftRequest) {
+		for n := range 40 {
+			if !d.write(put(n)) || !d.write(deleting("0", "a")) {
+				d.t.Fatalf("round %d is refused, although no key exists", n)
+			}
+			if first, latest := d.kv.FirstRev(), d.kv.Rev(); n > 5 && latest-first < 10 {
+				d.t.Fatalf("the history has the revisions %d to %d, want the newer half", first, latest)
+			}
+		}
+		if len(d.compactions) == 0 {
+			d.t.Error("the history never was in the way")
+		}
+	})
+}
+
+func TestKeysThatStayCostNoHistory(t *testing.T) {
+	eachBound(t, func(d *tight, put func(int) *pb.InternalRaftRequest) {
+		for n := 0; d.write(put(n)); n++ {
+		}
+		if len(d.compactions) > 0 {
+			d.t.Fatalf("compactions at %v, although there was nothing to free", d.compactions)
+		}
+		if !d.write(deleting("0", "a")) || !d.write(put(0)) {
+			d.t.Error("the deletion of the keys has made no room")
+		}
+	})
+}
+
+func TestAPutThatNeverFitsCostsNoHistory(t *testing.T) {
+	eachBound(t, func(d *tight, put func(int) *pb.InternalRaftRequest) {
+		d.write(put(0))
+		d.write(put(0))
+		if d.write(putting(strings.Repeat("n", 2<<20), "")) || len(d.compactions) > 0 {
+			d.t.Errorf("the put is accepted, or has caused compactions: %v", d.compactions)
+		}
+	})
+}
+
+func TestAMemberThatStaysFullLeavesTheHistoryToTheOthers(t *testing.T) {
+	d := newTight(t, 0, 1<<20)
+	for round := range 5 {
+		for n := range 25 { // through a member with a larger quota
+			mustApply(t, d.Database, putting(fmt.Sprint(n), longValue))
+		}
+		if d.write(putting("k", "")) {
+			t.Fatal("a put is accepted above the quota")
+		}
+		if round > 0 && len(d.compactions) != 2 {
+			t.Fatalf("compactions at %v, want only two: of half the history, and of the rest", d.compactions)
+		}
+	}
+}
+
+func TestHistoryGoesBeforeADeletionIsRefused(t *testing.T) {
+	d := newTight(t, 4<<20, 0)
+	for n := range 30 {
+		d.write(putting(fmt.Sprint(n, longName), ""))
+	}
+	if d.space.checkWork(cost{work: 1 << 20}) == nil {
+		t.Fatal("the work fits beside the keys")
+	}
+	d.write(deleting("0", "a"))
+	if d.space.checkWork(cost{work: 3 << 20}) == nil || len(d.compactions) > 0 {
+		t.Fatalf("work that never fits is accepted, or has caused compactions: %v", d.compactions)
+	}
+	must.Succeed(t, d.space.checkWork(cost{work: 1 << 20}))
+}
+
+func TestWhenTheHistoryIsCompactedEarly(t *testing.T) {
+	for name, c := range map[string]struct {
+		percent []int // at each check; a compaction follows each check that is due
+		want    []int
+	}{
+		"far from the bound":     {[]int{0, 20, 74, 75}, nil},
+		"history alone":          {[]int{0, 70, 76, 38, 70, 77}, []int{76, 77}},
+		"keys that stay":         {[]int{0, 76, 76, 80, 88, 89, 89, 100}, []int{76, 89}},
+		"a start with many keys": {[]int{85, 90, 98}, []int{98}},
+	} {
+		var got []int
+		trend := trend{least: float64(c.percent[0]) / 100}
+		for _, percent := range c.percent {
+			if trend.isDue(float64(percent)/100, int64(len(got))) {
+				got = append(got, percent)
+			}
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: compactions at %v %%, want %v", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package quota
+
+import (
+	"cmp"
+
+	"pando/store"
+)
+
+// Account is the memory that the keys of both APIs take on one member. Any goroutine may use it.
+//
+// Together the keys may take five eighths of the machine. Each API is sure of one eighth, so neither
+// can take more than half. The other three eighths are for the log, v2's events, the clients,
+// compaction and garbage.
+//
+// The memory is counted, and not measured. The heap also holds garbage and the requests of clients,
+// and a start has neither. The count decides only what this member proposes.
+type Account struct {
+	machine int64
+	v2      *store.Store
+	v3      V3
+}
+
+// V3 is the v3 half of the state.
+type V3 interface {
+	// Memory returns the bytes that the half takes, and how many of them a compaction would free.
+	Memory() (all, history int64)
+	// MakeRoom compacts the history for as long as short returns true, if it may.
+	MakeRoom(short func() bool)
+}
+
+type noV3 struct{}
+
+func (noV3) Memory() (all, history int64) { return 0, 0 }
+func (noV3) MakeRoom(func() bool)         {}
+
+// NewAccount returns the account of a machine or container with so many bytes, or 0 if that is unknown.
+func NewAccount(v2 *store.Store, machineBytes int64) *Account {
+	return &Account{machine: cmp.Or(machineBytes, 1<<60), v2: v2, v3: noV3{}}
+}
+
+// Join adds the v3 half. It is called before the Account is used.
+func (a *Account) Join(v3 V3) { a.v3 = v3 }
+
+// Machine returns the bytes of the machine or the container.
+func (a *Account) Machine() int64 { return a.machine }
+
+// room is how much one API may take while the other API takes so many bytes. Only an operator's
+// quota makes most larger than half of the machine.
+func (a *Account) room(most, other int64) int64 {
+	sure := a.machine / 8
+	left := max(most, a.machine/2) - max(0, other-sure)
+	return min(most, max(sure, left))
+}
+
+// RoomForV3 is how many bytes the v3 half may take.
+func (a *Account) RoomForV3() int64 { return a.room(a.machine/2, Used(a.v2.View())) }
+
+// RoomForWork is how many bytes requests may take while they are carried out. Some room is always
+// left, so that a full member can delete. The second result assumes that the history is gone.
+func (a *Account) RoomForWork() (now, withoutHistory int64) {
+	v3, history := a.v3.Memory()
+	left := a.machine/8*5 - Used(a.v2.View()) - v3
+	return max(a.machine/16, left), max(a.machine/16, left+history)
+}
+
+// Usage returns the bytes of both APIs, and the sum at which v3's puts are refused.
+func (a *Account) Usage() (used, bound int64) {
+	v2 := Used(a.v2.View())
+	v3, _ := a.v3.Memory()
+	return v2 + v3, v2 + a.RoomForV3()
+}
