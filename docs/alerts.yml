@@ -188,6 +188,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "One v3 request in a hundred takes {{ $value | humanizeDuration }} or more on {{ $labels.instance }}."
+      - alert: PandoKeyMemoryNearlyFull
+        expr: pando_key_memory_bytes{job="pando"} / pando_key_memory_limit_bytes{job="pando"} > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the memory for keys. Delete keys of either API, or give it more memory."
       # A quota of 0 means that there is none.
       - alert: PandoV2QuotaNearlyFull
         expr: pando_v2_bytes{job="pando"} / (pando_v2_quota_bytes{job="pando"} > 0) > 0.8

@@ -27,6 +27,19 @@ tests:
         exp_samples:
           - {labels: '{instance="grows"}', value: 1}
 
+  - name: the memory for keys is nearly full
+    interval: 1m
+    input_series:
+      - {series: 'pando_key_memory_bytes{job="pando",instance="full"}', values: 810x10}
+      - {series: 'pando_key_memory_limit_bytes{job="pando",instance="full"}', values: 1000x10}
+      - {series: 'pando_key_memory_bytes{job="pando",instance="compacts"}', values: 400+70x5 400+70x4}
+      - {series: 'pando_key_memory_limit_bytes{job="pando",instance="compacts"}', values: 1000x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PandoKeyMemoryNearlyFull",instance="full"}', value: 1}
+
   - name: the v2 quota is nearly full
     interval: 1m
     input_series:
