@@ -47,7 +47,7 @@ func (d *Database) commit(tx mvcc.TxnWrite, shared bool) {
 		defer d.showing.Unlock()
 		d.sharing.Publish(d.index.ConsistentApplyingIndex())
 	}
-	tx.End()
+	d.fanout.end(tx)
 }
 
 // AwaitShown returns when v3 shows all that v2 has shown. Linearizable reads do not need it: they

@@ -41,13 +41,16 @@ func (c cost) negated() cost { return cost{-c.values, -c.records, -c.other, -c.i
 type meter struct {
 	kv     mvcc.ReadView // nil: only the request itself counts
 	shares share.State   // what is written there needs a record
-	// watched is set by the proposer. Only then do events and previous values count.
-	watched *Watched
+	// proposing is set by the proposer. Only then do previous values count.
+	proposing bool
 
 	stored  map[string]int // the sizes of the values that were looked up
 	ranges  []keyRange     // that are deleted
 	dearest int64          // the most work for one key
 }
+
+// keyRange is the keys from key up to end, which may be share.NoEnd.
+type keyRange struct{ key, end string }
 
 // costOf is the cost of a request with its header. Keys are read only for a caller with the rights.
 func (d *Database) costOf(r *pb.InternalRaftRequest, m meter) (c cost) {
@@ -141,7 +144,7 @@ const valueCopies = 3
 
 // oldValue is the work of a put that returns or keeps the key's value.
 func (m *meter) oldValue(r *pb.PutRequest) cost {
-	if m.kv == nil || m.watched == nil || (!r.PrevKv && !r.IgnoreValue) {
+	if m.kv == nil || !m.proposing || (!r.PrevKv && !r.IgnoreValue) {
 		return cost{}
 	}
 	return m.workForKey(valueCopies * int64(m.storedSize(r.Key)))
@@ -149,7 +152,7 @@ func (m *meter) oldValue(r *pb.PutRequest) cost {
 
 // previousValues is the work of a deletion that returns the keys.
 func (m *meter) previousValues(r *pb.DeleteRangeRequest) (c cost) {
-	if m.kv == nil || m.watched == nil || !r.PrevKv {
+	if m.kv == nil || !m.proposing || !r.PrevKv {
 		return c
 	}
 	for kv := range eachKey(m.kv, string(r.Key), string(r.RangeEnd), true) {
@@ -209,9 +212,6 @@ func (m *meter) deletedRanges() (c cost) {
 		r.key = max(r.key, seen)
 		for kv := range eachKey(m.kv, r.key, r.end, false) {
 			c = c.plus(m.delete(string(kv.Key), ""))
-		}
-		if m.watched != nil {
-			c.work += m.watched.work(m.kv, r)
 		}
 		if r.end == share.NoEnd {
 			break

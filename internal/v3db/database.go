@@ -64,7 +64,7 @@ type Database struct {
 	raisedAlarms
 	space   Space
 	records recordLog
-	watched Watched
+	fanout  *Fanout
 
 	mapSize uint64 // see fitMap
 	options Options
@@ -115,7 +115,7 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	file, margin := &d.liveFile, diskspace.NewMargin(fsys.OS, path)
 	d.lifetimes = lifetimes{ttl: cmp.Or(max(0, o.AuthTokenTTL), defaultTokenTTL), used: map[string]time.Time{}}
 	d.lessor = &Leases{file: file, ends: map[lease.LeaseID]int64{}}
-	d.watched.watchers = map[keyRange]int64{}
+	d.fanout = newFanout(o.Account.Machine())
 	d.records = recordLog{file: file, sharing: sharing, options: &d.options}
 	d.diskRoom = diskRoom{file: file, log: o.Logger, margin: margin, forecast: margin.Look, stop: make(chan struct{})}
 	d.maxWork = o.Account.Machine() / 32
@@ -153,8 +153,8 @@ func (d *Database) Lessor() *Leases { return d.lessor }
 // Space knows the room for writes.
 func (d *Database) Space() *Space { return &d.space }
 
-// Watched is told which ranges have watchers.
-func (d *Database) Watched() *Watched { return &d.watched }
+// Fanout says which events the watchers have to read from the history.
+func (d *Database) Fanout() *Fanout { return d.fanout }
 
 // Begin says where the log begins and ends. index is that of the v2 snapshot that was restored, and belongs says whether
 // a database belongs to that.

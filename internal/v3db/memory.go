@@ -43,7 +43,6 @@ type indexMemory struct {
 	// the name. mvcc holds such a name already when the key is created again.
 	deleted  map[uint64]int64
 	released int // entries that have left that map
-	wide     wideRevisions
 }
 
 var nameSeed = maphash.MakeSeed()
@@ -87,9 +86,6 @@ func (m *indexMemory) stored(change, name []byte, created bool) {
 	case mvcc.IsTombstone(change) && at.Main > m.finished.Load():
 		m.deleted[maphash.Bytes(nameSeed, name)] = at.Main
 		m.history.Add(nameMemory(len(name)) + deletedMemory)
-	}
-	if at.Sub >= narrowChanges {
-		m.wide.add(at.Main, name, m.finished.Load())
 	}
 }
 

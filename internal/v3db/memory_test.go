@@ -55,64 +55,6 @@ func TestAStartCountsTheSameMemory(t *testing.T) {
 	}
 }
 
-// A watch that sees a wide revision reads the history by itself, which costs far more than mvcc's one pass for all.
-func TestOnlyTheWatchesOfItsKeysSeeAWideRevision(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "db")
-	d, index := opened(t, path, 4), uint64(5)
-	do := func(r *pb.InternalRaftRequest) {
-		index++
-		r.Header = &pb.RequestHeader{ID: index}
-		data, err := proto.Marshal(r)
-		must.Succeed(t, err)
-		_, _, err = d.Apply(index, 1, data, true)
-		must.Succeed(t, err)
-	}
-	for _, dir := range []string{"/b", "/d"} {
-		for i := range narrowChanges + 2 {
-			do(&pb.InternalRaftRequest{Put: &pb.PutRequest{Key: fmt.Appendf(nil, "%s/%04d", dir, i)}})
-		}
-		do(&pb.InternalRaftRequest{DeleteRange: &pb.DeleteRangeRequest{Key: []byte(dir + "/"), RangeEnd: []byte(dir + "0")}})
-	}
-	last := d.Revision()
-	for _, when := range []string{"before a restart", "after a restart"} {
-		for _, c := range []struct {
-			key, end string
-			from     int64
-			want     bool
-		}{
-			{"/b/", "/b0", 1, true},
-			{"/b/", "/b0", last, false},
-			{"/c/", "/c0", 1, false},
-			{"/c/", "\x00", last, true},
-			{"/d/", "/d0", last + 1, false},
-			{"/d/1001", "", 1, false},
-		} {
-			if got := d.SeesWideRevision([]byte(c.key), []byte(c.end), c.from); got != c.want {
-				t.Errorf("%s, a watch of %q to %q from %d sees a wide revision: %t, want %t", when, c.key, c.end, c.from, got, c.want)
-			}
-		}
-		closed(t, d)
-		d = opened(t, path, index)
-	}
-}
-
-func TestOverlapOfRanges(t *testing.T) {
-	const noEnd = "\x00"
-	for _, c := range []struct{ a, b, want keyRange }{
-		{keyRange{"a", "d"}, keyRange{"b", "c"}, keyRange{"b", "c"}},
-		{keyRange{"a", "c"}, keyRange{"b", noEnd}, keyRange{"b", "c"}},
-		{keyRange{"a", noEnd}, keyRange{"b", noEnd}, keyRange{"b", noEnd}},
-		{keyRange{"a", "b"}, keyRange{"b", noEnd}, keyRange{}},
-	} {
-		for _, pair := range [][2]keyRange{{c.a, c.b}, {c.b, c.a}} {
-			got, ok := pair[0].overlap(pair[1])
-			if ok != (c.want != keyRange{}) || (ok && got != c.want) {
-				t.Errorf("%q overlap in %q (%t), want %q", pair, got, ok, c.want)
-			}
-		}
-	}
-}
-
 func TestANameIsCountedOnce(t *testing.T) {
 	d := opened(t, filepath.Join(t.TempDir(), "db"), 4)
 	name := strings.Repeat("n", 200)

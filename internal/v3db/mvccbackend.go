@@ -29,7 +29,7 @@ var compactionPace = mvcc.StoreConfig{
 func (d *Database) openKeys(b backend.Backend) error {
 	memory := newIndexMemory(finishedCompaction(b))
 	tx := &mvccTx{BatchTx: b.BatchTx(), file: b, latest: &d.revision, counts: d.counts, memory: memory, check: d.checkRevisions}
-	file := mvccBackend{b, tx, &scanTx{b.ReadTx(), d, memory}}
+	file := mvccBackend{b, tx, &scanTx{ReadTx: b.ReadTx(), d: d, memory: memory, allLag: d.kv != nil}}
 	d.counts.Suspend()
 	if d.kv == nil {
 		d.kv = mvcc.New(d.log.WithOptions(zap.Hooks(d.explainDamage)), file, d.lessor, compactionPace)
@@ -60,7 +60,7 @@ func (d *Database) explainDamage(e zapcore.Entry) error {
 	return nil
 }
 
-// mvccBackend is the database file as mvcc sees it. It adds four things.
+// mvccBackend is the database file as mvcc sees it. It adds five things.
 //
 // It protects recreated keys. One revision may delete a key and put it again. A compaction at
 // exactly that revision takes the deletion for the key's last change and removes the put from the
@@ -72,6 +72,8 @@ func (d *Database) explainDamage(e zapcore.Entry) error {
 // It reports each creation and deletion of a key to the index that counts keys.
 //
 // It counts the memory of mvcc's index.
+//
+// It withholds history that is too large for the watchers that catch up.
 type mvccBackend struct {
 	backend.Backend
 	tx   *mvccTx

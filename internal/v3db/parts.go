@@ -97,9 +97,8 @@ func (rd *Reader) History(call Call, key, end []byte, first, last int64) (part H
 		tx := file.ConcurrentReadTx()
 		tx.RLock()
 		defer tx.RUnlock()
-		from := mvcc.RevToBytes(mvcc.Revision{Main: first}, mvcc.NewRevBytes())
-		to := mvcc.RevToBytes(mvcc.Revision{Main: last + 1}, mvcc.NewRevBytes())
-		changes, records := tx.UnsafeRange(schema.Key, from, to, 0)
+		var changes, records [][]byte
+		changes, records, last = firstRevisions(tx, first, last)
 		var seen []int
 		var size, at int64
 		var latest []byte
@@ -126,6 +125,24 @@ func (rd *Reader) History(call Call, key, end []byte, first, last int64) (part H
 		}
 	})
 	return part, paid
+}
+
+// firstRevisions lists the records of whole revisions, from first up to last at most. They are few,
+// unless they all belong to the first revision.
+func firstRevisions(tx backend.UnsafeReader, first, last int64) (changes, records [][]byte, upTo int64) {
+	const few = 16 << 10
+	list := func(limit int64) {
+		from := mvcc.RevToBytes(mvcc.Revision{Main: first}, mvcc.NewRevBytes())
+		to := mvcc.RevToBytes(mvcc.Revision{Main: last + 1}, mvcc.NewRevBytes())
+		changes, records = tx.UnsafeRange(schema.Key, from, to, limit)
+	}
+	for ; last > first; last = first + (last-first)/4 {
+		if list(few); len(changes) < few { // a list that reaches its limit may have gaps
+			return changes, records, last
+		}
+	}
+	list(0)
+	return changes, records, last
 }
 
 func covers(from, end, key []byte) bool {

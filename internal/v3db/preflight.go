@@ -79,7 +79,7 @@ func (p Preflight) costWithinMemory(ctx context.Context, r *pb.InternalRaftReque
 			return cost{}, err
 		}
 	}
-	need := d.costOf(r, meter{shares: d.sharing.Published(), watched: &d.watched})
+	need := d.costOf(r, meter{shares: d.sharing.Published(), proposing: true})
 	if r.LeaseRevoke != nil { // Leases.memory has kept the room
 		need.work = 0
 	}

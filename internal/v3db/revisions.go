@@ -28,17 +28,33 @@ type scanTx struct {
 	backend.ReadTx
 	d      *Database
 	memory *indexMemory
+	// allLag says that the file has replaced another. mvcc counts the watchers that this makes lag
+	// only after their first catch-up.
+	allLag bool
 }
 
 // UnsafeRange implements backend.ReadTx.
 func (t *scanTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
 	keys, values = t.ReadTx.UnsafeRange(bucket, key, end, limit)
 	t.d.checkRevisions(bucket, keys)
-	if limit > 0 && revisionOf(end) == math.MaxInt64 && bucket.ID() == schema.Key.ID() {
-		t.memory.found(keys, values) // only the index is read in parts up to the last possible revision
+	switch {
+	case bucket.ID() != schema.Key.ID(), end == nil:
+	case limit > 0 && revisionOf(end) == math.MaxInt64: // only the index is read in parts up to there
+		t.memory.found(keys, values)
 		dropValues(values)
+	case !t.d.fanout.admitCatchUp(t.lagging(), keys, values):
+		return nil, nil
 	}
 	return keys, values
+}
+
+// lagging counts the watchers of a catch-up, under mvcc's lock.
+func (t *scanTx) lagging() int64 {
+	if t.allLag {
+		t.allLag = false
+		return catchUpWatches
+	}
+	return laggingWatches()
 }
 
 // dropValues spares mvcc a copy of each value, which its index does not need.

@@ -50,6 +50,8 @@ type watcher struct {
 	filters  []mvcc.FilterFunc
 	from     int64        // the revision at which the feed starts it
 	created  int64        // the revision in the header of its creation
+	next     int64        // the feed has got all its events before this revision
+	missed   int64        // the first revision that mvcc may have withheld from it, or 0
 	inner    mvcc.WatchID // see feed.running
 	cost     int64        // in the budget
 	permit   watchPermit
@@ -134,6 +136,10 @@ func (w *watches) serve(broken <-chan error) error {
 		case <-recheck:
 			recheck = w.s.rechecks.next()
 			err = w.recheck()
+		case <-w.feed.withheld.Ready():
+			w.feed.noteWithheld()
+		case <-w.feed.probeDue:
+			w.feed.probe()
 		case <-w.ask:
 			w.askProgress()
 		case <-progress.C:
@@ -256,7 +262,8 @@ func (w *watches) logRefusal(key []byte, err error) {
 
 func (w *watches) begin(r *pb.WatchCreateRequest, revision int64) (id int64, err error) {
 	watch := &watcher{
-		id: r.WatchId, key: r.Key, end: r.RangeEnd, filters: filters(r), from: r.StartRevision, created: revision,
+		id: r.WatchId, key: r.Key, end: r.RangeEnd, filters: filters(r),
+		from: r.StartRevision, created: revision, next: revision + 1,
 		previous: r.PrevKv, fragments: r.Fragment, progress: r.ProgressNotify, quiet: true,
 	}
 	switch denied := w.permit(watch); {

@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -37,6 +38,10 @@ type feed struct {
 	// lostProgress says that a report on the progress of all watches was dropped.
 	lostProgress bool
 
+	withheld v3db.WithheldCursor // see watchwithheld.go
+	missing  map[*watcher]bool   // the running watches that have missed changes
+	probeDue <-chan time.Time
+
 	blocked   *time.Timer   // runs collect
 	unblocked chan struct{} // ends collect; never closed
 }
@@ -50,6 +55,7 @@ type update struct {
 func newFeed(c *core, account *budget.Account) *feed {
 	f := &feed{
 		running: map[mvcc.WatchID]*watcher{}, hold: budget.Hold{Account: account},
+		withheld: c.db.Fanout().Follow(), missing: map[*watcher]bool{},
 		unblocked: make(chan struct{}), core: c,
 	}
 	f.blocked = time.AfterFunc(time.Hour, f.collect)
@@ -64,7 +70,7 @@ func (f *feed) close() {
 	}
 	f.source.Close()
 	for _, w := range f.running {
-		f.core.db.Watched().Add(w.key, w.end, -1)
+		f.core.db.Fanout().CountWatch(w.end, -1)
 	}
 	for r := range f.source.Chan() {
 		mvcc.ReportEventReceived(len(r.Events))
@@ -73,22 +79,23 @@ func (f *feed) close() {
 
 // start serves a watch from its revision on.
 func (f *feed) start(w *watcher) error {
-	if w.from == 0 || !f.historyTooLarge(w) {
+	readsItself := w.missed != 0 || (w.from != 0 && f.historyTooLarge())
+	if !readsItself {
 		return f.handOver(w)
 	}
+	w.missed = 0
 	f.behind = append(f.behind, w)
 	return nil
 }
 
 // historyTooLarge reports whether the history that a watch lacks could take more than half of the
 // clients' memory.
-func (f *feed) historyTooLarge(w *watcher) bool {
-	db := f.core.db
-	return db.SeesWideRevision(w.key, w.end, w.from) || db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
+func (f *feed) historyTooLarge() bool {
+	return f.core.db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
 }
 
 // lags reports whether there are watches that mvcc does not know to be behind.
-func (f *feed) lags() bool { return len(f.paused)+len(f.behind) > 0 }
+func (f *feed) lags() bool { return len(f.paused)+len(f.behind)+len(f.missing) > 0 }
 
 // historyDue is ready while a watch can be sent its next part of the history.
 func (f *feed) historyDue() <-chan struct{} {
@@ -102,8 +109,8 @@ func (f *feed) historyDue() <-chan struct{} {
 func (f *feed) handOver(w *watcher) (err error) {
 	end := v3db.RangeEnd(w.end)
 	if w.inner, err = f.source.Watch(context.Background(), 0, w.key, end, w.from, w.filters...); err == nil {
-		f.running[w.inner] = w
-		f.core.db.Watched().Add(w.key, w.end, 1)
+		f.running[w.inner], w.next = w, cmp.Or(w.from, w.next)
+		f.core.db.Fanout().CountWatch(w.end, 1)
 	}
 	return err
 }
@@ -113,7 +120,8 @@ func (f *feed) runs(w *watcher) bool { return f.running[w.inner] == w }
 func (f *feed) stop(w *watcher) {
 	if f.runs(w) {
 		delete(f.running, w.inner)
-		f.core.db.Watched().Add(w.key, w.end, -1)
+		delete(f.missing, w)
+		f.core.db.Fanout().CountWatch(w.end, -1)
 		_ = f.source.Cancel(w.inner) // it exists
 	}
 }
@@ -130,9 +138,7 @@ func (f *feed) resume() error {
 	if len(f.paused) == 0 || len(f.backlog) > 0 {
 		return nil
 	}
-	for range len(f.source.Chan()) { // a report of progress in there would skip the missed events
-		f.keep(<-f.source.Chan())
-	}
+	f.drain() // a report of progress in there would skip the missed events
 	for _, w := range f.paused {
 		if w.cancelled {
 			continue
@@ -143,6 +149,13 @@ func (f *feed) resume() error {
 	}
 	f.paused = nil
 	return nil
+}
+
+// drain empties mvcc's queue into the backlog.
+func (f *feed) drain() {
+	for range len(f.source.Chan()) {
+		f.keep(<-f.source.Chan())
+	}
 }
 
 // always is a channel that is always ready.
@@ -163,11 +176,16 @@ func (f *feed) next() (fresh <-chan mvcc.WatchResponse, kept <-chan struct{}) {
 	return nil, nil
 }
 
-// identify finds the watch of a response. It returns false if that watch has stopped since.
+// identify finds the watch of a response. It returns false if the response must not be sent.
 func (f *feed) identify(r mvcc.WatchResponse) (update, bool) {
 	mvcc.ReportEventReceived(len(r.Events))
+	f.noteWithheld()
+	if r.WatchID == noWatcher {
+		f.lostProgress = f.lostProgress || f.lags()
+		return update{r, nil}, !f.lags()
+	}
 	w := f.running[r.WatchID]
-	return update{r, w}, w != nil || r.WatchID == noWatcher
+	return update{r, w}, w != nil && f.advance(w, r)
 }
 
 func (f *feed) pop() update {
@@ -200,6 +218,8 @@ func (f *feed) collect() {
 		select {
 		case r := <-f.source.Chan():
 			f.keep(r)
+		case <-f.withheld.Ready():
+			f.noteWithheld()
 		case <-f.unblocked:
 			return
 		}
@@ -213,8 +233,6 @@ func (f *feed) keep(r mvcc.WatchResponse) {
 	size := eventBytes(r.Events)
 	switch {
 	case !wanted:
-	case u.watch == nil && f.lags():
-		f.lostProgress = true
 	case size > 0 && (len(f.paused) > 0 || f.bytes+size > maxBacklog || !f.hold.TrySpare(size)):
 		f.pause(u.watch, r.Events[0].Kv.ModRevision)
 	default:

@@ -55,7 +55,7 @@ func (w *watches) catchUp() error {
 // handOverCurrent gives mvcc a watch that has seen everything up to a revision. mvcc reports no
 // progress of a watch that starts in the future, so it starts "now" unless a write has come between.
 func (w *watches) handOverCurrent(watch *watcher, seen int64) error {
-	watch.from = 0
+	watch.from, watch.next = 0, seen+1
 	err := w.feed.handOver(watch)
 	if watch.from = seen + 1; err != nil || w.s.db.KV().Rev() == seen {
 		return err

@@ -52,6 +52,9 @@ func wholeRevisions(events []*mvccpb.Event, bytes int64) int {
 
 // tell sends what a watch has seen. It waits for memory: events are never refused.
 func (w *watches) tell(u update) error {
+	if len(u.Events) > 1 && len(w.feed.source.Chan()) >= v3db.ShortQueue {
+		w.feed.drain() // the budget does not count what waits in mvcc
+	}
 	r := &pb.WatchResponse{
 		Header: w.s.header(u.Revision), WatchId: noWatcher,
 		CompactRevision: u.CompactRevision, Canceled: u.CompactRevision != 0,

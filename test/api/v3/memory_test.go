@@ -251,15 +251,17 @@ func (c *capped) watchAll(watchers int, revision int64) (await func(deletions in
 	}
 }
 
-func TestEventsOfADeletionHaveToFit(t *testing.T) {
+func TestWatchersDecideNothingAboutADeletion(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
 	const keys, watchers = 9000, 300
 	c := startCapped(t)
-	must.Succeed(t, c.put(load{keys: keys, nameBytes: 12}))
+	granted, err := c.client.Grant(server.Context(t), 3600)
+	must.Succeed(t, err)
+	must.Succeed(t, c.put(load{keys: keys, nameBytes: 12, lease: granted.ID}))
 	await := c.watchAll(watchers, 0)
-	c.refuses("a deletion with watchers", deleteAll)
-	c.removeInSteps()
+	must.Return(t)(c.client.Delete(server.Context(t), "/d/", clientv3.WithRange(fmt.Sprintf("/d/%08d", keys/2))))
+	must.Return(t)(c.client.Revoke(server.Context(t), granted.ID))
 	await(keys)
 }
 
