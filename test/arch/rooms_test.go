@@ -21,7 +21,7 @@ var rooms = map[string]map[string][]string{
 
 		"keycmd":    commandImports("job", "v3file"),
 		"treecmd":   commandImports("backupcmd", "keyfile", "spill", "undo", "v3file"),
-		"admincmd":  commandImports("migrate", "survey", "undo"),
+		"admincmd":  commandImports("keyfile", "migrate", "survey", "undo"),
 		"backupcmd": commandImports("undo"),
 		"localcmd":  commandImports("bench"),
 

@@ -177,6 +177,13 @@ func adminCommands() []*command {
 		{name: "auth enable", about: "turn authentication on", define: noFlags(admincmd.AuthEnable), v3: true, plain: true},
 		{name: "auth disable", about: "turn authentication off", define: noFlags(admincmd.AuthDisable), v3: true, plain: true},
 		{name: "auth status", about: "show whether authentication is on", define: noFlags(admincmd.AuthStatus), v3: true, plain: true},
+		{name: "auth who", words: "KEY", about: "show who can read or write a key, in both APIs", define: noFlags(admincmd.AuthWho), plain: true, long: true,
+			example: "pando auth who /prod/db/url"},
+		{name: "auth export", about: "print the users and roles of both APIs as one file", define: noFlags(admincmd.AuthExport), plain: true, long: true,
+			example: "pando auth export > access.yaml"},
+		{name: "auth import", words: "FILE", about: "make users and roles what such a file says", define: admincmd.AuthImport, plain: true, long: true,
+			rules:   []rule{needs("--prune", "--force")},
+			example: "pando auth import --dry-run --prune access.yaml\npando auth import --prune access.yaml"},
 	}
 }
 

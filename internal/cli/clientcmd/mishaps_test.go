@@ -69,6 +69,7 @@ var jobs = []job{
 	{line: "role remove $N", effect: "-role", about: accounts},
 	{line: "role grant $N --path /b --read", effect: "role=[/a,/b]", about: accounts},
 	{line: "role revoke $N --path /a --read", effect: "role=[]", about: accounts},
+	{line: "auth import -", stdin: "roles: {$N-new: {v2: {read: [/b]}}}\n", effect: "role-new=[/b]", about: accounts, v2Only: true},
 	{line: "auth enable", effect: "auth=true", about: settings, prepare: (*trial).disableAuth},
 	{line: "auth disable", effect: "auth=false", about: settings},
 	{line: "share $D", effect: "shared=true", about: settings, v2Only: true},

@@ -13,11 +13,14 @@ import (
 // table is a list of commands. This file finds the command that a line names.
 type table []*command
 
+// newAuthCommands are the commands of auth that etcd's v2 client lacks.
+var newAuthCommands = []string{"auth status", "auth who", "auth export", "auth import"}
+
 // commandsOf returns the commands that the program has under its name. To etcdctl, `auth status` is
 // a command of the v3 client.
 func commandsOf(con *console.Console) table {
 	return slices.DeleteFunc(commands(), func(c *command) bool {
-		return con.Etcdctl && (c.local || c.name == "auth status")
+		return con.Etcdctl && (c.local || slices.Contains(newAuthCommands, c.name))
 	})
 }
 

@@ -18,6 +18,7 @@
 //	nested.go   keys from names within names
 //	depth.go    the limit of nesting
 //	large.go    exports of any size; largeyaml.go has those in YAML
+//	access.go   the users and roles of `pando auth import` and `pando auth export`
 package keyfile
 
 import (

@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
@@ -78,6 +80,9 @@ user grant --roles r u | "message":
 user revoke --roles r u | "message":
 user remove u | "message":
 role remove r | "message":
+auth import access.yaml | {"op":"+","api":"v3","kind":"role","name":"team","what":"read /d/*"}
+auth export | "team":{"read":["/d/"]}
+auth who /d/a | {"user":"root","api":"v2","read":true,"write":true,"through":"role root"}
 token | "token":
 token revoke ID | "id":
 token list | [
@@ -117,6 +122,7 @@ func TestEachCommandPrintsJSON(t *testing.T) {
 	t.Parallel()
 	m, dir := managed.Start(t, 1)[0], t.TempDir()
 	id, plain, nobody := "", server.Start(t, server.Options{}).Endpoint, "https://"+server.FreeAddr(t)
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "access.yaml"), []byte("roles: {team: {read: [/d/]}}"), 0o600))
 	for row := range strings.Lines(jsonCalls) {
 		call, want, _ := strings.Cut(row, " |")
 		call = strings.NewReplacer("ID", id, "URL", m.Endpoint, "DIR", m.Dir, "PLAIN", plain, "NOBODY", nobody).Replace(call)

@@ -31,7 +31,8 @@ var correctLines = map[string]string{
 	"lock": "--ttl 1h NEW -- touch NEW", "elect": "--ttl 1h NEW VALUE -- touch NEW",
 	"member add": "NEW PEER-URL", "member update": "ID PEER-URL",
 	"user add": "NEW", "user grant": "NAME --roles ROLE", "user revoke": "NAME --roles dev",
-	"role add": "NEW", "role grant": "NAME --path PATH --read", "role revoke": "NAME --path /a --read",
+	"auth import": "ACCESS-FILE",
+	"role add":    "NEW", "role grant": "NAME --path PATH --read", "role revoke": "NAME --path /a --read",
 }
 
 // removers are the commands whose purpose is to remove what they name, so no limit applies to them.

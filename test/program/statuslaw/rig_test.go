@@ -137,6 +137,8 @@ func (a *attempt) draw(kind string) word {
 			text += fmt.Sprintf("key%d: new\n", i)
 		}
 		a.writeFile(name, text)
+	case "ACCESS-FILE":
+		a.writeFile(name, "roles: {"+name+": {read: [/a]}}\n")
 	case "BACKUP":
 		a.writeFile(name, clitest.Run(a.t, a.server, "-u root:pw backup -"))
 		w.trace = ""
