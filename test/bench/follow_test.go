@@ -55,6 +55,28 @@ func BenchmarkDistantMirror(b *testing.B) {
 	}
 }
 
+// BenchmarkMirrorDelay changes 500 keys at the source, and reports how much later a destination that is
+// 30 ms away has the last change. The floor is 2 s.
+//
+//	go test -run '^$' -bench MirrorDelay -benchtime 1x ./test/bench
+func BenchmarkMirrorDelay(b *testing.B) {
+	const changes = 500
+	withTreeClients(b, func(b *testing.B, start func() treeClient) {
+		for b.Loop() {
+			from, to := start(), start()
+			server.Put(b, from.s.Endpoint, "/c/first", "")
+			distant := cluster.Distant(b, to.s.Endpoint, 30*time.Millisecond)
+			from.launch(fmt.Sprintf("mirror --prune %s/c %s/c", from.s.Endpoint, distant)).AwaitLog(b, " created")
+			for i := range changes {
+				server.Put(b, from.s.Endpoint, fmt.Sprint("/c/k", i), "new")
+			}
+			changed := time.Now()
+			to.run("", fmt.Sprint("get --wait /c/k", changes-1))
+			b.ReportMetric(time.Since(changed).Seconds(), "s-behind")
+		}
+	})
+}
+
 // BenchmarkFollowRemovedDirectory reports the CPU time that client.Follow, in `watch --forever`, spends
 // on a removed directory with one key while it follows 200,000 keys.
 func BenchmarkFollowRemovedDirectory(b *testing.B) {

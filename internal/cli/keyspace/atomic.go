@@ -86,11 +86,19 @@ func (v *V2) Atomically(ctx context.Context, writes []Write, _ WriteOptions) err
 		}
 		return fmt.Errorf("%s: %w", Printable(ops[failed.Op].Key), failed.Err)
 	}
-	if e, ok := errors.AsType[*client.Error](err); ok &&
-		(e.Code == store.CodeInvalidField || e.Code == store.CodeInvalidForm || e.Status == http.StatusRequestEntityTooLarge) {
+	if isTooLarge(err) {
 		return fmt.Errorf("%w (%d operations): %w", ErrTooLarge, len(ops), err)
 	}
 	return err
+}
+
+// isTooLarge reports whether a v2 transaction was refused for its size, or for its number of operations.
+func isTooLarge(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		return false
+	}
+	return e.Code == store.CodeInvalidField || e.Code == store.CodeInvalidForm || e.Status == http.StatusRequestEntityTooLarge
 }
 
 // removalOps removes a directory with all that is in it by one operation. Its condition is the tag

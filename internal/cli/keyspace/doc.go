@@ -21,6 +21,7 @@
 //	renewal.go     how a mirror renews the TTLs and leases of its copies
 //	window.go      how many writes or renewals are under way at a time
 //	v2.go          the v2 side; v2replica.go has its end of a mirror
+//	v2batch.go     how that end writes many events at once
 //	v2write.go     its writes, several at a time
 //	v2spill.go     its listings in bounded memory
 //	v3.go          single keys of the v3 side; v3delete.go removes them, and directories

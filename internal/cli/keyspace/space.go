@@ -141,6 +141,8 @@ type FollowOptions struct {
 	client.FollowOptions
 	Strict bool // a gap in the history is an error with client.CodeCleared
 	TTLs   bool // as in ReadOptions
+	// Complete, if any, is called whenever the events that were told end with a whole v3 revision.
+	Complete func() error
 }
 
 // IsMissing reports whether a read has found no key. If one of the directories above has become a
@@ -176,8 +178,9 @@ type Replica interface {
 	Spared(dir string)
 	// Write writes the differences that a copy has found.
 	Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error
-	// Repeat writes events. It leaves out what is there already, so that two mirrors in opposite
-	// directions come to rest. After a failure the caller tries again with those not yet written.
+	// Repeat writes events in their order, and a v3 revision's events together. It leaves out what is
+	// there already, so that two mirrors in opposite directions come to rest.
+	// After a failure the caller tries again with those not yet written.
 	Repeat(ctx context.Context, writes []Write) (written int, err error)
 	// Refresh prolongs what lives on at the source. It is called several times a second.
 	Refresh(ctx context.Context) error

@@ -18,6 +18,7 @@ type v2Replica struct {
 	Mirror
 	refreshed time.Time
 	renewals  *window
+	inDoubt   int // the length of the last batch, if its outcome is unknown
 
 	mu sync.Mutex // guards ttls, because several keys are renewed at a time
 	// ttls are the keys that go by themselves. A refresh at the source is no event, so they are
@@ -114,6 +115,7 @@ func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[Write, error], o
 	if r.Once {
 		return r.V2.Write(ctx, writes, o)
 	}
+	r.inDoubt = 0
 	tracking := o
 	tracking.Done = func(w Write, err error) error {
 		if !w.Remove && w.TTL > 0 {
@@ -134,7 +136,16 @@ func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[Write, error], o
 	}, tracking)
 }
 
-func (r *v2Replica) Repeat(ctx context.Context, writes []Write) (int, error) {
+func (r *v2Replica) Repeat(ctx context.Context, writes []Write) (written int, err error) {
+	for written < len(writes) && err == nil {
+		var more int
+		more, err = r.repeatBatch(ctx, r.nextBatch(writes[written:]))
+		written += more
+	}
+	return written, err
+}
+
+func (r *v2Replica) repeatSingly(ctx context.Context, writes []Write) (written int, err error) {
 	for i, w := range writes {
 		if err := r.refreshBetweenWrites(ctx); err != nil {
 			return i, err
@@ -167,10 +178,18 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 		_, err := r.Set(ctx, w.Key, "", client.SetOptions{Dir: true, TTL: time.Duration(w.TTL) * time.Second})
 		return err
 	}
-	if err == nil && there.Node.Dir == w.Dir && there.Node.Value == w.Value && (TTLOfCopy(there.Node) > 0) == (w.TTL > 0) {
+	if err == nil && isCopyOf(there.Node, w.Node) {
 		return r.prolong(ctx, w.Node)
 	}
 	return r.write(ctx, w)
+}
+
+// isCopyOf reports whether a node, which may be nil, differs from an original at most in the length of its TTL.
+func isCopyOf(n, original *client.Node) bool {
+	if n == nil || n.Dir != original.Dir {
+		return false
+	}
+	return n.Value == original.Value && Expires(n) == Expires(original)
 }
 
 func (r *v2Replica) Refresh(ctx context.Context) error { return r.refreshRound(ctx, r.due()) }

@@ -99,8 +99,8 @@ func (r *v3Replica) Repeat(ctx context.Context, writes []Write) (written int, er
 		}
 		return nil
 	}})
-	w.skipSame = true
-	err = w.write(ctx, Each(writes))
+	w.repeats = true
+	err = w.writeGroups(ctx, Each(byRevision(writes)))
 	return written, err
 }
 

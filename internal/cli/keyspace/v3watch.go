@@ -205,6 +205,9 @@ func (f *follower) receive(ctx context.Context, r *pb.WatchResponse, repeated *i
 	for _, e := range r.Events {
 		if revision := e.Kv.GetModRevision(); revision != f.next {
 			f.next, f.told, *repeated = revision, 0, 0
+			if err := f.sayComplete(); err != nil {
+				return err
+			}
 		}
 		if *repeated > 0 {
 			*repeated--
@@ -228,8 +231,19 @@ func (f *follower) receive(ctx context.Context, r *pb.WatchResponse, repeated *i
 		}
 		f.told++
 	}
-	if len(r.Events) > 0 && !r.Fragment {
-		f.next, f.told = f.next+1, 0
+	if len(r.Events) == 0 || r.Fragment {
+		return nil
+	}
+	f.next, f.told = f.next+1, 0
+	return f.sayComplete()
+}
+
+func (f *follower) sayComplete() error {
+	if f.o.Complete == nil {
+		return nil
+	}
+	if err := f.o.Complete(); err != nil {
+		return finalError{err}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -34,10 +35,12 @@ func (v *V3) withWriter(o WriteOptions, use func(*writer) error) error {
 
 // writer gathers writes into transactions.
 type writer struct {
-	v        *V3
-	leases   leaser
-	o        WriteOptions
-	skipSame bool // read first, and leave out what would change nothing
+	v      *V3
+	leases leaser
+	o      WriteOptions
+	// repeats says that the writes are a mirror's events. The writer then reads first, leaves out what
+	// would change nothing, and keeps the events of one revision in one transaction.
+	repeats bool
 
 	maxWrites, maxBytes int
 }
@@ -57,22 +60,57 @@ func sizeOf(batch ...Write) (size int) {
 }
 
 func (w *writer) write(ctx context.Context, writes iter.Seq2[Write, error]) error {
+	return w.writeGroups(ctx, Map(writes, func(one Write) ([]Write, bool) { return []Write{one}, true }))
+}
+
+// writeGroups ends a batch only between two groups. No group may have a key twice.
+func (w *writer) writeGroups(ctx context.Context, groups iter.Seq2[[]Write, error]) error {
 	var batch []Write
 	size, keys := 0, map[string]bool{} // a transaction may have a key only once
-	for one, err := range writes {
+	for group, err := range groups {
 		if err != nil {
 			return err
 		}
-		if len(batch) >= w.maxWrites || size+sizeOf(one) > w.maxBytes || keys[one.Key] {
+		full := len(batch)+len(group) > w.maxWrites || size+sizeOf(group...) > w.maxBytes
+		if full || slices.ContainsFunc(group, func(one Write) bool { return keys[one.Key] }) {
 			if err := w.send(ctx, batch); err != nil {
 				return err
 			}
 			batch, size = nil, 0
 			clear(keys)
 		}
-		batch, size, keys[one.Key] = append(batch, one), size+sizeOf(one), true
+		batch, size = append(batch, group...), size+sizeOf(group...)
+		for _, one := range group {
+			keys[one.Key] = true
+		}
 	}
 	return w.send(ctx, batch)
+}
+
+// byRevision groups events for writeGroups.
+func byRevision(events []Write) (groups [][]Write) {
+	keys := map[string]bool{} // a v2 transaction in a share may write a key twice
+	for i, one := range events {
+		if i == 0 || one.ModifiedIndex != events[i-1].ModifiedIndex || keys[one.Key] {
+			groups = append(groups, nil)
+			clear(keys)
+		}
+		groups[len(groups)-1], keys[one.Key] = append(groups[len(groups)-1], one), true
+	}
+	return groups
+}
+
+// half returns the length of a refused batch's first part. It splits a revision only if the batch has
+// no other.
+func (w *writer) half(batch []Write) int {
+	if !w.repeats {
+		return len(batch) / 2
+	}
+	groups := byRevision(batch)
+	if len(groups) == 1 {
+		return len(batch) / 2
+	}
+	return len(slices.Concat(groups[:len(groups)/2]...))
 }
 
 // send writes a batch. It halves one that is refused, until it has the write that is to blame.
@@ -99,10 +137,11 @@ func (w *writer) send(ctx context.Context, batch []Write) error {
 	case v3conn.TooLarge(err):
 		w.maxBytes = min(w.maxBytes, sizeOf(batch...)/2)
 	}
-	if err := w.send(ctx, batch[:len(batch)/2]); err != nil {
+	half := w.half(batch)
+	if err := w.send(ctx, batch[:half]); err != nil {
 		return err
 	}
-	return w.send(ctx, batch[len(batch)/2:])
+	return w.send(ctx, batch[half:])
 }
 
 func conditionOf(w Write) condition { return condition{key: w.Key, exist: w.Exist, index: w.PrevIndex} }
@@ -168,10 +207,10 @@ func (w *writer) operation(ctx context.Context, one Write) (*pb.RequestOp, error
 	return putOp(put), err
 }
 
-// current returns the keys of a batch as they are, if skipSame asks for that and they may be read.
+// current returns the keys of a batch as they are, if the writer repeats events and they may be read.
 func (w *writer) current(ctx context.Context, batch []Write) ([]*client.Node, error) {
 	there := make([]*client.Node, len(batch))
-	if !w.skipSame {
+	if !w.repeats {
 		return there, nil
 	}
 	txn := &pb.TxnRequest{}

@@ -26,8 +26,11 @@ const (
 	lookEvery = 250 * time.Millisecond
 	// checkEvery is how often a mirror checks that neither cluster has lost its data.
 	checkEvery = 2 * time.Second
-	// waitingEvents is how many events wait while others are written. They are then written together.
-	waitingEvents = 64
+	// waitingChanges is how many changes wait while others are written. They are then written together.
+	// A change is a v2 event, or the events of a v3 revision.
+	waitingChanges = 64
+	// maxChangeEvents is where a larger revision, such as a deletion of a range, is split.
+	maxChangeEvents = 1024
 )
 
 // Mirror copies a directory to another cluster, and then repeats its changes there.
@@ -95,31 +98,46 @@ func (m *mirroring) mayRemove(n *client.Node) bool {
 
 // follow repeats each change of the source at the destination.
 func (m *mirroring) follow(ctx context.Context, copied *client.Response) error {
-	events := make(chan *client.Response, waitingEvents)
+	changes := make(chan []*client.Response, waitingChanges)
 	following, stop := context.WithCancelCause(ctx)
-	var ended error // may be read once events is closed
+	var ended error // may be read once changes is closed
 	var follower sync.WaitGroup
 	follower.Go(func() {
-		defer close(events)
-		ended = m.from.Follow(following, m.from.dir, keyspace.FollowOptions{FollowOptions: client.FollowOptions{
-			Recursive: true, Known: copied, GiveUp: mirrorPatience,
-			Trouble: func(err error) { fmt.Fprintln(m.s.Err, "source, trying again:", err) },
-		}}, func(r *client.Response) error {
-			if !wait.Send(following, events, r) {
-				return context.Cause(following)
-			}
-			return nil
-		})
+		defer close(changes)
+		ended = m.watchSource(following, copied, changes)
 	})
 	m.refill = refill{}
-	err := m.repeat(ctx, events)
+	err := m.repeat(ctx, changes)
 	stop(err)
 	follower.Wait()
 	return cmp.Or(err, ended)
 }
 
+// watchSource sends each change that follows the copy, once all of its events have arrived.
+func (m *mirroring) watchSource(ctx context.Context, copied *client.Response, changes chan<- []*client.Response) error {
+	var events []*client.Response
+	send := func() error {
+		if len(events) > 0 && !wait.Send(ctx, changes, events) {
+			return context.Cause(ctx)
+		}
+		events = nil
+		return nil
+	}
+	o := keyspace.FollowOptions{Complete: send, FollowOptions: client.FollowOptions{
+		Recursive: true, Known: copied, GiveUp: mirrorPatience,
+		Trouble: func(err error) { fmt.Fprintln(m.s.Err, "source, trying again:", err) },
+	}}
+	return m.from.Follow(ctx, m.from.dir, o, func(event *client.Response) error {
+		events = append(events, event)
+		if m.from.Flat() && len(events) < maxChangeEvents {
+			return nil
+		}
+		return send()
+	})
+}
+
 // repeat writes events until there are no more, and refreshes keys with a TTL between them.
-func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) error {
+func (m *mirroring) repeat(ctx context.Context, changes <-chan []*client.Response) error {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
 	check := time.NewTicker(checkEvery)
@@ -127,13 +145,12 @@ func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) 
 	for {
 		var err error
 		select {
-		case event, open := <-events:
+		case batch, open := <-changes:
 			if !open {
 				return nil
 			}
-			batch := []*client.Response{event}
-			for range len(events) {
-				batch = append(batch, <-events)
+			for range len(changes) {
+				batch = append(batch, <-changes...)
 			}
 			err = m.write(ctx, batch)
 			m.refill.lastEvent = time.Now()
@@ -141,7 +158,7 @@ func (m *mirroring) repeat(ctx context.Context, events <-chan *client.Response) 
 			err = findGap(ctx, m.from.checkCluster, m.from.checkIndex, m.from.checkShare,
 				m.to.checkCluster, m.to.checkIndex)
 		case <-look.C:
-			if m.refill.isOver(len(events)) {
+			if m.refill.isOver(len(changes)) {
 				return errReshaped
 			}
 			err = m.insist(ctx, func() error { return m.replica.Refresh(ctx) })
@@ -227,7 +244,7 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 	if err != nil {
 		return err
 	}
-	if err := m.checkInOrderKeys(ctx, written); err != nil {
+	if err := m.noteInOrderKeys(ctx, written); err != nil {
 		return err
 	}
 	index := events[len(events)-1].Node.ModifiedIndex
