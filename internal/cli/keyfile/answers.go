@@ -101,7 +101,7 @@ func (f *File) noteGaps(k Key, entry *value) {
 		f.survey.V3Key(k.written)
 	}
 	nodes, count := cmp.Or(entry.field("nodes"), &value{}), entry.field("count")
-	top := f.tree && len(f.Keys) == 0
+	top := f.Tree && len(f.Keys) == 0
 	switch {
 	case k.Dir && entry.field("next") != nil:
 		f.Partial = FirstKeys

@@ -61,7 +61,7 @@ func fromNode(node *value, answer bool) (*File, error) {
 }
 
 func (f *File) addTree(node *value) error {
-	f.tree = true
+	f.Tree = true
 	if err := f.addEntry(node, "/"); err != nil { // the root has no name in an answer
 		return err
 	}

@@ -37,6 +37,10 @@ import (
 type File struct {
 	Dir  string // the directory that it describes; "/" if it does not say
 	Keys []Key  // sorted, so a directory comes before what is in it
+	// Origin says that the file is an export in YAML, whose first line names Dir.
+	Origin bool
+	// Tree says that the file is the node Dir with the nodes in it, as the API and an export write it.
+	Tree bool
 	// Ignored names the first few fields of entries that mean nothing here. The user has to be told.
 	Ignored []string
 	// Consul says that the file is Consul's, and that its values were decoded. The user has to be told.
@@ -46,9 +50,9 @@ type File struct {
 	// Unopened are the directories of a listing that may not be recursive. They look like empty ones.
 	Unopened []string
 
-	tree, answer bool // it is one node with those in it; that node is in an answer
-	recursive    bool // a subdirectory has nodes
-	survey       Survey
+	answer    bool // the tree is in an answer
+	recursive bool // a subdirectory has nodes
+	survey    Survey
 }
 
 // Key is a key or a directory.
@@ -95,6 +99,7 @@ func parse(text []byte, flat bool) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.Origin = origin != ""
 	if f.recursive {
 		f.Unopened = nil
 	}

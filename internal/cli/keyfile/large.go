@@ -40,7 +40,7 @@ func parseLarge(content io.Reader, piece int) *Large {
 	if found := originLine().FindSubmatch(head); found == nil {
 		err = l.readJSON(in)
 	} else if origin, _ := strconv.Unquote(string(found[1])); origin != "" {
-		l.Dir = path.Join("/", origin)
+		l.Dir, l.Origin = path.Join("/", origin), true
 		err = l.readYAML(in, piece)
 	}
 	l.Count, l.Nodes = l.list.Count, l.list.Sorted()

@@ -104,3 +104,8 @@ func Printable(key string) string {
 	}
 	return b.String()
 }
+
+// HiddenIn reports whether a v2 key, or one of its directories below dir, has a hidden name.
+func HiddenIn(key, dir string) bool {
+	return strings.Contains(strings.TrimPrefix(key, strings.TrimSuffix(dir, "/")), "/_")
+}

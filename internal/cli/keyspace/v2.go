@@ -43,21 +43,26 @@ func (v *V2) Get(ctx context.Context, key string, o client.GetOptions) (*client.
 // Read implements Space. Hidden names are for the role root alone: others get what they may read,
 // and a warning.
 func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, error) {
-	var unknown error
-	if o.Shared != IgnoreSharedExpiry {
-		now, err := v.shareState(ctx, dir)
-		switch {
-		case errors.Is(err, errSharingUnknown):
-			unknown = err
-		case err != nil:
-			return nil, err
-		case now.Shared:
-			return v.readShared(ctx, dir, o)
-		}
+	if o.Shared == IgnoreSharedExpiry {
+		l, _, err := v.list(ctx, dir, o, false)
+		return l, err
+	}
+	now, unknown := v.shareState(ctx, dir)
+	if unknown != nil && !errors.Is(unknown, errSharingUnknown) {
+		return nil, unknown
+	}
+	if now.Shared {
+		return v.readShared(ctx, dir, o)
 	}
 	l, _, err := v.list(ctx, dir, o, false)
-	if err == nil && unknown != nil { // otherwise err names the real cause
+	isEtcd := !v.toldOfShares.Load()
+	switch {
+	case err != nil: // it names the real cause
+	case unknown != nil:
 		v.Warn(unknown.Error())
+	case isEtcd && o.Hidden && l.Node.Dir:
+		v.Warn("without any names that begin with _, which etcd cannot list. " +
+			"To get them, use `pando restore DIR` with a copy of etcd's data directory")
 	}
 	return l, err
 }

@@ -36,7 +36,10 @@ type comparison struct {
 	allowed    func(change) bool // nil: all changes are wanted
 	// expiryCounts makes a difference of another lease, and of a TTL that only have has.
 	expiryCounts bool
-	// otherExpiry, if any, gets the keys that count as equal although only one side expires.
+	// wantHasTTLs says that a key without a TTL in want is permanent. Such a key then differs from a key
+	// that expires.
+	wantHasTTLs bool
+	// otherExpiry, if any, gets the nodes that count as equal although only one side expires.
 	otherExpiry func(key string)
 }
 
@@ -48,8 +51,10 @@ func (c comparison) changes() iter.Seq2[change, error] {
 	if !c.space.Flat() {
 		changes = c.treeChanges(pairs)
 	}
-	return keyspace.Map(changes, func(ch change) (change, bool) { return ch, c.allowed == nil || c.allowed(ch) })
+	return keyspace.Map(changes, func(ch change) (change, bool) { return ch, c.allows(ch) })
 }
+
+func (c comparison) allows(ch change) bool { return c.allowed == nil || c.allowed(ch) }
 
 func (c comparison) changeOf(p keyspace.Pair) (ch change, differs bool) {
 	switch {
@@ -63,10 +68,21 @@ func (c comparison) changeOf(p keyspace.Pair) (ch change, differs bool) {
 	case differs:
 	case c.expiryCounts:
 		differs = p.A.Lease != p.B.Lease || (keyspace.Expires(p.A) && !keyspace.Expires(p.B))
+	case c.wantHasTTLs && stillExpires(p):
+		differs = true
 	case c.otherExpiry != nil && keyspace.Expires(p.A) != keyspace.Expires(p.B):
 		c.otherExpiry(p.A.Key)
 	}
 	return change{sign: '~', Node: p.B, was: p.A}, differs
+}
+
+// stillExpires reports whether a key has the wanted value, but would expire although it should not.
+func stillExpires(p keyspace.Pair) bool {
+	if p.A == nil || p.B == nil {
+		return false
+	}
+	sameKey := !p.A.Dir && !p.B.Dir && p.A.Value == p.B.Value
+	return sameKey && keyspace.Expires(p.A) && !keyspace.Expires(p.B)
 }
 
 // expiryWarning returns a comparison's otherExpiry, which warns of the first key. Writing such a key
@@ -75,7 +91,7 @@ func expiryWarning(con *console.Console) func(key string) {
 	var first sync.Once
 	return func(key string) {
 		first.Do(func() {
-			con.Warn(con.FormatKey(key) + " expires on only one side. Keys with equal values count as unchanged, whatever their TTLs")
+			con.Warn(con.FormatKey(key) + " expires on only one side. It counts as unchanged, and keeps its TTL")
 		})
 	}
 }
@@ -128,7 +144,7 @@ func (c comparison) treeChanges(pairs iter.Seq2[keyspace.Pair, error]) iter.Seq2
 		}
 		ch, differs := c.changeOf(p)
 		closeBefore(ch.Key)
-		fill(ch.Key, p.A != nil, p.B != nil)
+		fill(ch.Key, p.A != nil, p.B != nil || !c.allows(ch)) // a spared key keeps its directories
 		if place++; differs {
 			open = append(open, openChange{change: ch, place: place})
 		}
@@ -162,10 +178,13 @@ func applyChanges(ctx context.Context, con *console.Console, verb string, c comp
 		step := con.Progress(verb, c.count)
 		c.want = keyspace.Map(c.want, func(n *client.Node) (*client.Node, bool) { step(); return n, true })
 	}
-	count := tally{}
+	count, emptyDirs := tally{}, map[string]bool{}
 	writes := keyspace.Map(c.changes(), func(ch change) (keyspace.Write, bool) {
 		if !ch.implied {
 			count[ch.sign]++
+		}
+		if ch.sign == '-' && ch.Dir && !ch.implied {
+			emptyDirs[ch.Key] = true
 		}
 		if ch.sign == '-' {
 			return keyspace.Write{Node: ch.Node, Remove: true}, true
@@ -181,7 +200,18 @@ func applyChanges(ctx context.Context, con *console.Console, verb string, c comp
 		clear(count)
 		written = con.Progress(verb, total)
 	}
-	return count, write(ctx, writes, copyOptions(con, written))
+	o := copyOptions(con, written)
+	done := o.Done
+	o.Done = func(w keyspace.Write, err error) error {
+		if !w.Remove || !client.IsCode(err, client.CodeNotEmpty) {
+			return done(w, err)
+		}
+		if emptyDirs[w.Key] { // it has hidden keys, which the listing lacks, and so stays
+			count['-']--
+		}
+		return done(w, nil)
+	}
+	return count, write(ctx, writes, o)
 }
 
 // applyAndPrune is applyChanges with the removals last, so a refused write leaves the old keys in place.

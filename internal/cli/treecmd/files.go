@@ -34,6 +34,7 @@ func withKeyFile(s *session.Session, name string, do func(*v3file.File) error) e
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+	file.Export = file.Export || file.Whole
 	if s.V3 {
 		file.Nodes = keyspace.Flatten(file.Nodes)
 	}
@@ -72,8 +73,9 @@ const maxEdited = 64 << 20
 func readKeys(con *console.Console, name string, content *io.SectionReader) (*v3file.File, error) {
 	if !con.V3 {
 		if l := keyfile.ParseLarge(io.NewSectionReader(content, 0, content.Size())); l != nil {
-			nodes := keyspace.NodesOf(l.Nodes)
-			return &v3file.File{Dir: l.Dir, Whole: l.Whole, Count: l.Count, Nodes: nodes, Unopened: l.Unopened}, nil
+			file := describe(&l.File)
+			file.Whole, file.Count, file.Nodes = l.Whole, l.Count, keyspace.NodesOf(l.Nodes)
+			return file, nil
 		}
 	}
 	file, kind, strict := readV3File(content, con.V3)
@@ -138,7 +140,7 @@ func parseFile(con *console.Console, text []byte) (*v3file.File, error) {
 	for _, name := range read.Ignored {
 		con.Warn(fmt.Sprintf("the field %q is ignored", name))
 	}
-	file := &v3file.File{Dir: read.Dir, Count: len(read.Keys), Partial: read.Partial, Unopened: read.Unopened}
+	file := describe(read)
 	nodes := make([]*client.Node, len(read.Keys))
 	for i, k := range read.Keys {
 		nodes[i] = &client.Node{Key: k.Name, Value: k.Value, Dir: k.Dir, TTL: k.TTL}
@@ -149,6 +151,14 @@ func parseFile(con *console.Console, text []byte) (*v3file.File, error) {
 	}
 	file.Nodes = keyspace.Each(nodes)
 	return file, nil
+}
+
+// describe returns a file without its nodes.
+func describe(read *keyfile.File) *v3file.File {
+	return &v3file.File{
+		Dir: read.Dir, Count: len(read.Keys), Partial: read.Partial, Unopened: read.Unopened,
+		Export: read.Tree || read.Origin, WithoutTTLs: read.Origin,
+	}
 }
 
 // fitForV2 gives v3 keys their leading slash, and refuses those that the v2 API cannot hold.

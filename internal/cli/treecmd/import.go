@@ -1,21 +1,17 @@
 package treecmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
-	"strings"
 
 	"pando/client"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
-	"pando/internal/cli/keyfile"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cli/v3file"
-	"pando/internal/network/endpoint"
 )
 
 // importFlags are those of `import`.
@@ -35,7 +31,7 @@ func Import(f *flags.Set) session.Action {
 	f.StringVar(&i.to, "to", "", "`Directory` to write to, in place of the one that was exported.")
 	f.BoolVar(&i.dryRun, "dry-run", false, "Print what would change (+ ~ -) and write nothing.")
 	f.BoolVar(&i.prune, "prune", false, "Remove what is in the directory and not in the file.")
-	f.BoolVar(&i.force, "force", false, forceHelp)
+	f.BoolVar(&i.force, "force", false, forceHelp+" Also allow in-order keys that are ahead of the cluster's index.")
 	f.BoolVar(&i.ifAbsent, "if-absent", false, "Write only keys that do not exist.")
 	f.BoolVar(&i.atomic, "atomic", false, atomicHelp)
 	f.StringVar(&i.legacySnapshot, "snap", "", "`File`: a snapshot of etcd 0.4. No longer supported.")
@@ -52,13 +48,14 @@ func Import(f *flags.Set) session.Action {
 				return exit.Usage("Error:  " + name + " " + file.Partial + ", so --prune would remove the others")
 			}
 			warnOfMissingKeys(s.Console, name, file)
+			root := i.claimOf(file)
 			if i.to != "" {
 				for n, dir := range file.Unopened {
 					file.Unopened[n] = s.CleanName(keyspace.Move(dir, file.Dir, s.KeyName(i.to)))
 				}
 				file.Nodes, file.Dir = movedNodes(s, file.Nodes, file.Dir, s.KeyName(i.to)), s.KeyName(i.to)
 			}
-			named, err := namesIn(file, i.prune, s.V3)
+			named, err := i.namesIn(file, root, s.V3)
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
@@ -114,10 +111,10 @@ func (i *importFlags) compare(ctx context.Context, con *console.Console, space k
 	}
 	c := comparison{space: space, have: there, want: file.Nodes, count: file.Count, allowed: func(ch change) bool {
 		return ch.sign == '+' || ch.sign == '~' && !i.ifAbsent ||
-			ch.sign == '-' && i.prune && named.cover(space, file, ch.Key)
+			ch.sign == '-' && i.prune && named.cover(ch.Key)
 	}}
 	if !i.ifAbsent {
-		c.otherExpiry = expiryWarning(con)
+		c.wantHasTTLs, c.otherExpiry = !file.WithoutTTLs, expiryWarning(con)
 	}
 	return c, nil
 }
@@ -129,25 +126,16 @@ func (i *importFlags) write(ctx context.Context, con *console.Console, space key
 	if err != nil {
 		return err
 	}
-	if i.prune && len(file.Unopened) > 0 {
-		if err := checkUnopened(con, c, file.Unopened); err != nil {
-			return err
-		}
-	}
-	if i.prune && i.to == "" && file.Range.Revision > 0 {
-		if err := checkRange(con, c, file, named); err != nil {
-			return err
-		}
+	if err := i.checkFile(con, c, file, named); err != nil {
+		return err
 	}
 	if i.dryRun {
 		if _, err := printChanges(con, c.changes()); err != nil {
 			return err
 		}
 	}
-	if i.prune && !i.force {
-		if err := checkRemovals(con, c, file.Dir); err != nil {
-			return err
-		}
+	if err := i.checkOutcome(ctx, con, c, named); err != nil {
+		return err
 	}
 	if i.dryRun {
 		return nil
@@ -172,82 +160,4 @@ func (i *importFlags) write(ctx context.Context, con *console.Console, space key
 		return err
 	}
 	return con.ShowLine(summary.report(file.Dir), fmt.Sprintf("%s: %s", con.FormatKey(file.Dir), summary))
-}
-
-// checkUnopened refuses to remove keys from directories that a listing may not have looked into.
-func checkUnopened(con *console.Console, c comparison, dirs []string) error {
-	unopened := map[string]bool{}
-	for _, dir := range dirs {
-		unopened[dir] = true
-	}
-	for ch, err := range c.changes() {
-		if err != nil {
-			return err
-		}
-		for i := range ch.Key {
-			if ch.sign == '-' && ch.Key[i] == '/' && unopened[ch.Key[:i]] {
-				return exit.Usage("Error:  --prune would empty " + con.FormatKey(ch.Key[:i]) +
-					`. Use pando export, or give that directory "nodes": [] if it is to be empty`)
-			}
-		}
-	}
-	return nil
-}
-
-// checkRange refuses to prune by an answer of this cluster that lacks keys which it had then.
-func checkRange(con *console.Console, c comparison, file *v3file.File, named names) error {
-	unasked, fromHere := "", false
-	for n, err := range c.have {
-		if err != nil {
-			return err
-		}
-		fromHere = fromHere || n.Key == file.Range.Key && n.CreatedIndex == file.Range.Created
-		outside := n.Key < named.first || n.Key > named.last
-		if outside && n.CreatedIndex <= file.Range.Revision && c.allowed(change{sign: '-', Node: n}) {
-			unasked = n.Key
-		}
-	}
-	if fromHere && unasked != "" {
-		return exit.Usage("Error:  the file has only a part of " + con.FormatKey(file.Dir) + ", so --prune would remove " +
-			con.FormatKey(unasked) + ". Use pando export --v3")
-	}
-	return nil
-}
-
-// names is what the keys of a file have to say about those that are not in it.
-type names struct {
-	first, last string
-	top         map[string]bool // the names at the top; nil if the file is of a whole directory
-	hidden      bool
-}
-
-func namesIn(file *v3file.File, prune, v3 bool) (names, error) {
-	var all names
-	if prune && file.Dir == keyspace.Root && !file.Whole {
-		all.top = map[string]bool{}
-	}
-	for n, err := range file.Nodes {
-		if err != nil {
-			return all, err
-		}
-		if err := keyfile.CheckDepth(n.Key); err != nil && !v3 { // --to may have made it deeper
-			return all, err
-		}
-		all.first, all.last = cmp.Or(all.first, n.Key), n.Key
-		all.hidden = all.hidden || strings.Contains(n.Key, "/_")
-		if all.top != nil {
-			all.top[keyspace.Top(n.Key)] = true
-		}
-	}
-	return all, nil
-}
-
-// cover says which keys --prune may remove. A file of one's own says nothing about directories that it
-// does not name, and one without v2's hidden names nothing about locks and the like.
-func (n names) cover(space keyspace.Space, file *v3file.File, key string) bool {
-	isDir := key == file.Dir || (!space.Flat() && key == endpoint.KeyName(file.Dir))
-	if isDir && !(space.Flat() && file.Whole) {
-		return false
-	}
-	return (space.Flat() || n.hidden || !strings.Contains(key, "/_")) && (n.top == nil || n.top[keyspace.Top(key)])
 }

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"pando/client"
 	"pando/internal/cli/console"
 	"pando/internal/cli/keyspace"
 )
@@ -14,29 +13,74 @@ import (
 // inOrderDigits is the length of a name that the v2 API has made of its index.
 const inOrderDigits = 20
 
+// inOrderKey is the key with the highest index in its name, among the keys that were noted.
+type inOrderKey struct {
+	key   string
+	index uint64
+}
+
+func (highest *inOrderKey) note(key string) {
+	if index := indexInName(key); index > highest.index {
+		*highest = inOrderKey{key, index}
+	}
+}
+
+// problem says what goes wrong if the cluster is still behind the key's name after some further writes.
+// Otherwise it returns "", as it does if the index is unknown.
+func (highest inOrderKey) problem(ctx context.Context, con *console.Console, space keyspace.Space, writes int) string {
+	if highest.key == "" {
+		return ""
+	}
+	index, err := indexAt(ctx, space, highest.key)
+	if err != nil || index+uint64(writes) >= highest.index {
+		return ""
+	}
+	return fmt.Sprintf("%s is named after an index that this cluster has not reached (%d). New in-order keys "+
+		"will sort before it, and fail if their name is taken", con.FormatKey(highest.key), index)
+}
+
+// checkInOrderKeys refuses to create a queue in a younger cluster. Keys that expire do no lasting harm.
+func checkInOrderKeys(ctx context.Context, con *console.Console, c comparison) error {
+	if c.space.Flat() {
+		return nil
+	}
+	var highest inOrderKey
+	writes := 0
+	for p, err := range keyspace.Merge(c.have, c.want) {
+		if err != nil {
+			return err
+		}
+		if p.A != nil {
+			continue
+		}
+		if !p.B.Dir {
+			writes++
+		}
+		if !keyspace.Expires(p.B) {
+			highest.note(p.B.Key)
+		}
+	}
+	if problem := highest.problem(ctx, con, c.space, writes); problem != "" {
+		return refusal("%s. Move a queue with pando backup and pando restore, which keep the index, or add --force", problem)
+	}
+	return nil
+}
+
 // warnOfInOrderKeys warns if copied nodes are named after an index that their cluster has not reached.
-// The copy is right, and no client can raise the index, so there is nothing to refuse.
+// The copy is right until somebody adds to that queue.
 func warnOfInOrderKeys(ctx context.Context, con *console.Console, space keyspace.Space, copied keyspace.Nodes) error {
 	if space.Flat() {
 		return nil
 	}
-	key, highest := "", uint64(0)
+	var highest inOrderKey
 	for n, err := range copied {
 		if err != nil {
 			return err
 		}
-		if index := indexInName(n.Key); index > highest {
-			key, highest = n.Key, index
-		}
+		highest.note(n.Key)
 	}
-	if key == "" {
-		return nil
-	}
-	there, err := space.Get(ctx, key, client.GetOptions{Quorum: true, NamesOnly: true})
-	if err == nil && there.Index < highest { // the copy does not depend on this read
-		con.Warn(fmt.Sprintf("%s is named after an index that this cluster has not reached (%d). New in-order keys "+
-			"will sort before it, and fail if their name is taken. Empty that queue before you add to it",
-			con.FormatKey(key), there.Index))
+	if problem := highest.problem(ctx, con, space, 0); problem != "" {
+		con.Warn(problem + ". Empty that queue before you add to it")
 	}
 	return nil
 }

@@ -255,8 +255,8 @@ func (m *mirroring) write(ctx context.Context, events []*client.Response) error 
 	return err
 }
 
-// checkInOrderKeys calls warnOfInOrderKeys once, for the first copied nodes that have such a key.
-func (m *mirroring) checkInOrderKeys(ctx context.Context, copied keyspace.Nodes) error {
+// noteInOrderKeys calls warnOfInOrderKeys once, for the first copied nodes that have such a key.
+func (m *mirroring) noteInOrderKeys(ctx context.Context, copied keyspace.Nodes) error {
 	if m.hasInOrderKeys {
 		return nil
 	}

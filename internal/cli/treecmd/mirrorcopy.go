@@ -43,7 +43,7 @@ func (m *mirroring) copy(ctx context.Context) (*client.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := m.checkInOrderKeys(ctx, c.want); err != nil {
+	if err := m.noteInOrderKeys(ctx, c.want); err != nil {
 		return nil, err
 	}
 	m.copied = true
@@ -198,7 +198,7 @@ func (m *mirroring) isOutdated(err error) bool {
 	switch refusal.Code {
 	case client.CodeKeyNotFound, client.CodeTestFailed, client.CodeNodeExists:
 		return true
-	case client.CodeNotEmpty, client.CodeNotFile, client.CodeNotDir:
+	case client.CodeNotFile, client.CodeNotDir:
 		return !m.once && !m.to.Flat()
 	}
 	return false

@@ -3,8 +3,8 @@ package treecmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
-	"strings"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -53,8 +53,7 @@ func withHidden(ctx context.Context, space keyspace.Space, dir string, listed, w
 		if p.A != nil {
 			continue
 		}
-		isHidden := strings.Contains(strings.TrimPrefix(p.B.Key, strings.TrimSuffix(dir, "/")), "/_")
-		if !isHidden || (missing != "" && keyspace.Within(p.B.Key, missing)) {
+		if !keyspace.HiddenIn(p.B.Key, dir) || (missing != "" && keyspace.Within(p.B.Key, missing)) {
 			continue
 		}
 		there, err := space.Get(ctx, p.B.Key, client.GetOptions{Quorum: true})
@@ -98,4 +97,17 @@ func leavesFirst(space keyspace.Space, nodes keyspace.Nodes) (keyspace.Nodes, er
 	all, err := keyspace.Collect(nodes)
 	slices.Reverse(all)
 	return keyspace.Each(all), err
+}
+
+// indexAt returns a cluster's current index, by reading a key that need not exist.
+func indexAt(ctx context.Context, space keyspace.Space, key string) (uint64, error) {
+	r, err := space.Get(ctx, key, client.GetOptions{Quorum: true, NamesOnly: true})
+	if client.IsRefusal(err) && keyspace.IsMissing(err) {
+		missing, _ := errors.AsType[*client.Error](err)
+		return missing.Index, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return r.Index, nil
 }

@@ -1,10 +1,7 @@
 package treecmd
 
 import (
-	"fmt"
-
 	"pando/internal/cli/console"
-	"pando/internal/cli/exit"
 	"pando/internal/cli/keyspace"
 )
 
@@ -28,9 +25,8 @@ func checkRemovals(con *console.Console, c comparison, dir string) error {
 	if err != nil || !r.tooMany() {
 		return err
 	}
-	return &exit.Error{Status: exit.StatusRefused, Text: fmt.Sprintf(
-		"Error:  this would remove %d of %d keys in %s. Check the source and the directory, or add --force",
-		r.removed, r.removable, con.FormatKey(dir))}
+	return refusal("this would remove %d of %d keys in %s. Check the source and the directory, or add --force",
+		r.removed, r.removable, con.FormatKey(dir))
 }
 
 func countRemovals(c comparison) (removals, error) {
@@ -46,7 +42,7 @@ func countRemovals(c comparison) (removals, error) {
 		if p.A == nil || p.A.Dir {
 			continue
 		}
-		if c.allowed != nil && !c.allowed(change{sign: '-', Node: p.A}) {
+		if !c.allows(change{sign: '-', Node: p.A}) {
 			continue
 		}
 		r.removable++

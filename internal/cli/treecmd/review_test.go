@@ -49,7 +49,7 @@ func TestACopyOfAQueueWarnsOfAYoungerIndex(t *testing.T) {
 	const warning = "/00000000000000000026 is named after an index"
 	queue := clitest.Saved(t, `{"00000000000000000002":"a","00000000000000000026":"b","99999999999999999999":"c"}`)
 	lines := func(suffix string) []string {
-		return []string{"import --to /queue" + suffix + " " + queue, "cp -r /queue /copy" + suffix}
+		return []string{"import --force --to /queue" + suffix + " " + queue, "cp -r /queue /copy" + suffix}
 	}
 	for _, line := range lines("") {
 		clitest.Says(t, 0, clitest.At(s.Endpoint, line), warning)

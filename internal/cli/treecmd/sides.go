@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"pando/client"
 	"pando/internal/cli/console"
@@ -37,7 +36,7 @@ func (s *side) shows(key string) bool {
 	if !keyspace.Within(key, s.dir) {
 		return false
 	}
-	return s.Flat() || !strings.Contains(strings.TrimPrefix(key, strings.TrimSuffix(s.dir, "/")), "/_")
+	return s.Flat() || !keyspace.HiddenIn(key, s.dir)
 }
 
 // checkIndex notes the cluster's index. It returns keyspace.ErrGap if the index has gone back.
@@ -46,17 +45,12 @@ func (s *side) checkIndex(ctx context.Context) error {
 	if !s.isKey { // a missing key is cheaper to read than the directory, and needs no other rights
 		key = keyspace.Move("/_pando-mirror", keyspace.Root, s.dir)
 	}
-	var index uint64
-	r, err := s.Get(ctx, key, client.GetOptions{Quorum: true, NamesOnly: true})
-	switch refused, _ := errors.AsType[*client.Error](err); {
-	case err == nil:
-		index = r.Index
-	case !client.IsRefusal(err):
-		return err
-	case keyspace.IsMissing(err):
-		index = refused.Index
-	default: // a refusal that matters also stops the watch or the next write
+	index, err := indexAt(ctx, s.Space, key)
+	if client.IsRefusal(err) { // a refusal that matters also stops the watch or the next write
 		return nil
+	}
+	if err != nil {
+		return err
 	}
 	if index < s.index {
 		return s.errReplaced()

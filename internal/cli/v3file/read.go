@@ -19,8 +19,12 @@ import (
 type File struct {
 	Dir   string // the directory that it is of
 	Whole bool   // it says so itself; otherwise Dir is what its keys have in common
-	Count int
-	Nodes keyspace.Nodes // sorted; may read the file again
+	// Export says that the file has all of Dir. Unlike Whole, it is also true of v2's root and of v2's YAML.
+	Export bool
+	// WithoutTTLs says that the file is an export in YAML, which does not tell which keys expire.
+	WithoutTTLs bool
+	Count       int
+	Nodes       keyspace.Nodes // sorted; may read the file again
 	// Partial and Unopened are those of keyfile.File.
 	Partial  string
 	Unopened []string

@@ -149,7 +149,7 @@ func readYAML(content *io.SectionReader) (*File, error) {
 	if err := keyfile.WalkYAML(text, t.add); err != nil {
 		return nil, err
 	}
-	return &File{Dir: dir, Whole: true, Count: len(t.nodes), Nodes: keyspace.Each(keyspace.Sort(t.nodes))}, nil
+	return &File{Dir: dir, Whole: true, WithoutTTLs: true, Count: len(t.nodes), Nodes: keyspace.Each(keyspace.Sort(t.nodes))}, nil
 }
 
 type yamlTree struct {

@@ -1,0 +1,107 @@
+package treecmd
+
+import (
+	"context"
+	"fmt"
+
+	"pando/internal/cli/console"
+	"pando/internal/cli/exit"
+	"pando/internal/cli/keyspace"
+	"pando/internal/cli/v3file"
+)
+
+// checkFile refuses to prune by a file that lacks keys for another reason than that they should go.
+func (i *importFlags) checkFile(con *console.Console, c comparison, file *v3file.File, named names) error {
+	if !i.prune {
+		return nil
+	}
+	if len(file.Unopened) > 0 {
+		if err := checkUnopened(con, c, file.Unopened); err != nil {
+			return err
+		}
+	}
+	if i.to == "" && file.Range.Revision > 0 {
+		return checkRange(con, c, file, named)
+	}
+	return nil
+}
+
+// checkOutcome refuses an import that would not leave what its file says, or that needs --force.
+func (i *importFlags) checkOutcome(ctx context.Context, con *console.Console, c comparison, named names) error {
+	if c.wantHasTTLs {
+		if err := checkExpiries(con, c); err != nil {
+			return err
+		}
+	}
+	if err := named.checkRoot(con, c); err != nil {
+		return err
+	}
+	if i.force {
+		return nil
+	}
+	if i.prune {
+		if err := checkRemovals(con, c, named.dir); err != nil {
+			return err
+		}
+	}
+	return checkInOrderKeys(ctx, con, c)
+}
+
+func refusal(format string, args ...any) error {
+	return &exit.Error{Status: exit.StatusRefused, Text: "Error:  " + fmt.Sprintf(format, args...)}
+}
+
+// checkExpiries refuses a permanent key of the file if the cluster has its value with a TTL. The key would
+// vanish after the import. But it may be a lock, so only the user can decide to make it permanent.
+func checkExpiries(con *console.Console, c comparison) error {
+	for p, err := range keyspace.Merge(c.have, c.want) {
+		if err != nil {
+			return err
+		}
+		if stillExpires(p) {
+			return refusal("%s has the file's value, but expires only in the cluster. "+
+				"Make it permanent with pando set, or keep all existing keys with --if-absent", con.FormatKey(p.A.Key))
+		}
+	}
+	return nil
+}
+
+// checkUnopened refuses to remove keys from directories that a listing may not have looked into.
+func checkUnopened(con *console.Console, c comparison, dirs []string) error {
+	unopened := map[string]bool{}
+	for _, dir := range dirs {
+		unopened[dir] = true
+	}
+	for ch, err := range c.changes() {
+		if err != nil {
+			return err
+		}
+		for i := range ch.Key {
+			if ch.sign == '-' && ch.Key[i] == '/' && unopened[ch.Key[:i]] {
+				return exit.Usage("Error:  --prune would empty " + con.FormatKey(ch.Key[:i]) +
+					`. Use pando export, or give that directory "nodes": [] if it is to be empty`)
+			}
+		}
+	}
+	return nil
+}
+
+// checkRange refuses to prune by an answer of this cluster that lacks keys which it had then.
+func checkRange(con *console.Console, c comparison, file *v3file.File, named names) error {
+	unasked, fromHere := "", false
+	for n, err := range c.have {
+		if err != nil {
+			return err
+		}
+		fromHere = fromHere || n.Key == file.Range.Key && n.CreatedIndex == file.Range.Created
+		outside := n.Key < named.first || n.Key > named.last
+		if outside && n.CreatedIndex <= file.Range.Revision && c.allowed(change{sign: '-', Node: n}) {
+			unasked = n.Key
+		}
+	}
+	if fromHere && unasked != "" {
+		return exit.Usage("Error:  the file has only a part of " + con.FormatKey(file.Dir) + ", so --prune would remove " +
+			con.FormatKey(unasked) + ". Use pando export --v3")
+	}
+	return nil
+}
