@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,6 +21,9 @@ import (
 	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
+
+// awkward are beginnings of names and values that mean something to a shell, a flag's parser or the server.
+var awkward = []string{"", "_", "--full", "-h", "*", "[a]", "$HOME", "%2F&=+", "'", "é"}
 
 // site runs the scripts of docs/recipes.md in one directory, as clients of three members.
 type site struct {
@@ -111,6 +115,7 @@ func (s site) followInstances() {
 		})
 	}
 	server.Put(s.t, s.AwaitLeader().Endpoint, "/services/web/odd", "no address")
+	server.Put(s.t, s.AwaitLeader().Endpoint, "/services/web/named", "3f2a9c1e.invalid:8080")
 	s.launch(strings.ReplaceAll(manual.Block(s.t, "recipe-nginx"), "/etc/nginx", s.dir))
 	healthy[0].Store(true)
 	healthy[1].Store(true)
@@ -156,12 +161,12 @@ func (s site) applyFlags() {
 	s.write("mv", "#!/bin/sh\ncp \"$1\" copies/.$$ && "+move+" copies/.$$ copies/$$ && exec "+move+` "$@"`)
 	s.launch(manual.Block(s.t, "recipe-read-flags"))
 	var versions [][]string
-	for version := range 6 {
-		file, lines := "", []string(nil)
-		for i := range 100 {
-			name := fmt.Sprint("flag", i+20*version)
-			file += fmt.Sprintf("%s: %d\n", name, version)
-			lines = append(lines, fmt.Sprintf("/flags/%s\t%d\n", name, version))
+	for version, size := range []int{8, 20, 8, 100, 100, 100} { // the third version reverts most of the second
+		file, lines := "_comment: reviewed\n", []string(nil)
+		for i := range size {
+			name, value := fmt.Sprint("flag", i+20*max(0, version-3)), fmt.Sprint(awkward[i%len(awkward)], version)
+			file += fmt.Sprintf("%s: %q\n", name, value)
+			lines = append(lines, fmt.Sprintf("/flags/%s\t%s\n", name, value))
 		}
 		slices.Sort(lines)
 		versions = append(versions, lines)
@@ -233,12 +238,14 @@ func (s site) workThroughQueue() {
 			s.AwaitLeader().Kill()
 			s.write("killed", "")
 		}
+		id, value := fmt.Sprint(awkward[job], job), cmp.Or(awkward[job], "0")
 		for range 2 {
-			s.launch(manual.Block(s.t, "recipe-enqueue"), fmt.Sprint("id", job), fmt.Sprint(job)).Exits(s.t, 0)
+			s.launch(manual.Block(s.t, "recipe-enqueue"), id, value).Exits(s.t, 0)
 		}
-		want = append(want, fmt.Sprintln(job))
-		marks = append(marks, fmt.Sprintf("/jobs/id%d\t\n", job))
+		want = append(want, value+"\n")
+		marks = append(marks, "/jobs/job-"+id+"\t\n")
 	}
+	slices.Sort(want)
 	s.launch("while sleep 0.2; do pando get -r --quorum /jobs >jobs.new && mv jobs.new jobs; done")
 	s.awaitLines("jobs", marks)
 
