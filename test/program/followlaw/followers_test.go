@@ -37,6 +37,9 @@ func (h *history) launch(name string, args ...string) *follower {
 	if h.restricted {
 		line = append(line, "--username", "app:pw")
 	}
+	if h.tls {
+		line = append(line, "--ca-file", h.ca.File)
+	}
 	f.process = server.LaunchCommand(h, name, exec.Command("sh", append(line, args...)...))
 	f.exited = func() { h.Fatalf("%s has exited", name) }
 	return f

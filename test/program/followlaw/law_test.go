@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/test/harness/certs"
 	"pando/test/harness/must"
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
@@ -22,7 +23,7 @@ import (
 const dir = "/src"
 
 // setting is what stays the same throughout a history.
-type setting struct{ v3, three, restricted, shared bool }
+type setting struct{ v3, three, restricted, shared, tls bool }
 
 func TestFollowingLaw(t *testing.T) {
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("PANDO_TEST_FOLLOW_TIME"), "0"))
@@ -34,7 +35,7 @@ func TestFollowingLaw(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		order := random.Perm(len(disturbances))
 		for i, s := range settings(random) {
-			own := order[i%2*2:][:3] // the two histories of an API have all five between them
+			own := order[i%2*3:][:3] // the two histories of an API have all six between them
 			histories.Go(func() {
 				t.Run(fmt.Sprintf("seed %d %+v", seed, s), func(t *testing.T) {
 					begin(t, s, rand.New(rand.NewPCG(seed, uint64(i+1)))).run(own)
@@ -50,8 +51,8 @@ func TestFollowingLaw(t *testing.T) {
 
 func settings(random *rand.Rand) (all []setting) {
 	for _, v3 := range []bool{false, true} {
-		restricted, shared := random.IntN(2) == 0, random.IntN(2) == 0
-		all = append(all, setting{v3, true, restricted, shared}, setting{v3, false, !restricted, !shared})
+		restricted, shared, tls := random.IntN(2) == 0, random.IntN(2) == 0, random.IntN(2) == 0
+		all = append(all, setting{v3, true, restricted, shared, tls}, setting{v3, false, !restricted, !shared, !tls})
 	}
 	return all
 }
@@ -63,6 +64,8 @@ type history struct {
 	random              *rand.Rand
 	source, destination *site
 	followers           []*follower
+	lastValue           int              // of writeInOrder
+	ca                  *certs.Authority // nil without TLS
 }
 
 func begin(t *testing.T, s setting, random *rand.Rand) *history {
@@ -71,7 +74,10 @@ func begin(t *testing.T, s setting, random *rand.Rand) *history {
 	if s.three {
 		members = 3
 	}
-	h.source, h.destination = startSite(t, members), startSite(t, 1)
+	if s.tls {
+		h.ca = certs.NewAuthority(t, "ca")
+	}
+	h.source, h.destination = startSite(t, members, h.ca), startSite(t, 1, h.ca)
 	if s.restricted {
 		h.source.restrict(!s.v3 || s.shared, s.v3 || s.shared, false, dir)
 		h.destination.restrict(!s.v3, s.v3, true, prunedCopy, plainCopy)
@@ -89,6 +95,7 @@ func begin(t *testing.T, s setting, random *rand.Rand) *history {
 		}
 		return nil
 	})
+	h.checkOrder()
 	h.source.register(s.v3 != (s.shared && random.IntN(2) == 0), dir+"/alive")
 	return h
 }
@@ -113,10 +120,17 @@ var disturbances = []struct {
 			h.source.dropHistory(h.v3)
 		})
 	}},
-	{"a restart of the destination", func(h *history) {
-		h.destination.KillAll()
+	{"a restart of the destination", func(h *history) { h.withoutDestination(h.change) }},
+	{"a restore of each side", func(h *history) {
+		backup := h.destination.backUp()
 		h.change()
-		h.destination.StartAll()
+		server.Eventually(h, "the commands agree with the source before a restore", h.check)
+		h.destination.Restore(backup)
+		server.Eventually(h, "the commands agree with the source after the destination's restore", h.check)
+
+		backup = h.source.backUp()
+		must.Succeed(h, h.source.put(h.v3, dir+"/lost", "")) // a larger loss would stop --prune
+		h.source.Restore(backup)
 	}},
 	{"a restart at the source", func(h *history) {
 		h.change()

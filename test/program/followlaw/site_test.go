@@ -4,6 +4,8 @@ package followlaw
 
 import (
 	"context"
+	"crypto/tls"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/client"
+	"pando/test/harness/certs"
+	"pando/test/harness/clitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
@@ -23,22 +27,30 @@ type site struct {
 	*cluster.Cluster
 	t         *testing.T
 	endpoints []string
+	tls       *tls.Config
 	v2        *client.Client
 	v3        *clientv3.Client
 }
 
-func startSite(t *testing.T, members int) *site {
-	c := cluster.Start(t, cluster.Options{Size: members, Direct: true, Args: []string{"--bcrypt-cost", "4"}})
-	s := &site{Cluster: c, t: t, endpoints: cluster.Endpoints(c.Members())}
+// startSite serves clients with TLS if there is a CA.
+func startSite(t *testing.T, members int, ca *certs.Authority) *site {
+	o := cluster.Options{Size: members, Direct: true, Args: []string{"--bcrypt-cost", "4"}}
+	if ca != nil {
+		o.TLS, o.Args = ca.Client(), ca.Sign(t, certs.Leaf{Name: "server"}).Flags(o.Args...)
+	}
+	c := cluster.Start(t, o)
+	s := &site{Cluster: c, t: t, endpoints: cluster.Endpoints(c.Members()), tls: o.TLS}
 	s.connect("", "")
 	return s
 }
 
 func (s *site) connect(user, password string) {
 	var err error
-	s.v2, err = client.New(client.Config{Endpoints: s.endpoints, Username: user, Password: password, Timeout: server.Patience})
+	s.v2, err = client.New(client.Config{
+		Endpoints: s.endpoints, TLS: s.tls, Username: user, Password: password, Timeout: server.Patience,
+	})
 	must.Succeed(s.t, err)
-	s.v3 = content.ConnectWith(s.t, clientv3.Config{Endpoints: s.endpoints, Username: user, Password: password})
+	s.v3 = content.ConnectWith(s.t, clientv3.Config{Endpoints: s.endpoints, TLS: s.tls, Username: user, Password: password})
 }
 
 // restrict turns passwords on in some APIs. The user "app" gets the least rights that a mirror needs.
@@ -93,6 +105,16 @@ func (s *site) put(v3 bool, name, value string) (err error) {
 		_, err = s.v2.Set(s.t.Context(), name, value, client.SetOptions{})
 	}
 	return err
+}
+
+// backUp returns the path of a new backup.
+func (s *site) backUp() string {
+	snapshot, err := s.v2.Snapshot(s.t.Context())
+	must.Succeed(s.t, err)
+	defer snapshot.Close()
+	file, err := io.ReadAll(snapshot)
+	must.Succeed(s.t, err)
+	return clitest.Saved(s.t, string(file))
 }
 
 // register keeps a key with a short TTL alive, and writes it again only if it has gone.
