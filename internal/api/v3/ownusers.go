@@ -4,12 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/auth"
 )
 
@@ -88,75 +86,6 @@ func (o OwnUsers) GrantRole(ctx context.Context, user, role string) error {
 		return nil
 	}
 	return o.change(ctx, &pb.InternalRaftRequest{AuthUserGrantRole: &pb.AuthUserGrantRoleRequest{User: user, Role: role}}, nil)
-}
-
-// SetRights gives a role the keys with these prefixes, and no others.
-func (o OwnUsers) SetRights(ctx context.Context, role string, writable, readOnly []string) error {
-	has, err := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role})
-	if err != nil {
-		return err
-	}
-	wanted := append(permissionsFor(writable, authpb.Permission_READWRITE), permissionsFor(readOnly, authpb.Permission_READ)...)
-	for _, p := range missingFrom(wanted, has.Perm) {
-		revoke := &pb.AuthRoleRevokePermissionRequest{Role: role, Key: p.Key, RangeEnd: p.RangeEnd}
-		if err := o.change(ctx, &pb.InternalRaftRequest{AuthRoleRevokePermission: revoke}, auth.ErrPermissionNotGranted); err != nil {
-			return err
-		}
-	}
-	for _, p := range missingFrom(has.Perm, wanted) {
-		grant := &pb.AuthRoleGrantPermissionRequest{Name: role, Perm: p}
-		if err := o.change(ctx, &pb.InternalRaftRequest{AuthRoleGrantPermission: grant}, nil); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func permissionsFor(prefixes []string, kind authpb.Permission_Type) (all []*authpb.Permission) {
-	for _, prefix := range prefixes {
-		p := &authpb.Permission{PermType: kind, Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))}
-		if prefix == "" {
-			p.Key = []byte{0}
-		}
-		all = append(all, p)
-	}
-	return all
-}
-
-// Rights returns the keys that a role may read and write. A prefix ends with a star.
-func (o OwnUsers) Rights(role string) (read, write []string) {
-	has, _ := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: role}) // a missing role has no rights
-	for _, p := range has.GetPerm() {
-		keys := describeRange(string(p.Key), string(p.RangeEnd))
-		if p.PermType != authpb.Permission_WRITE {
-			read = append(read, keys)
-		}
-		if p.PermType != authpb.Permission_READ {
-			write = append(write, keys)
-		}
-	}
-	return read, write
-}
-
-func describeRange(key, end string) string {
-	switch {
-	case end == "":
-		return key
-	case key == "\x00" && end == "\x00":
-		return "*"
-	case end == clientv3.GetPrefixRangeEnd(key):
-		return key + "*"
-	}
-	return fmt.Sprintf("[%q, %q)", key, end)
-}
-
-// missingFrom returns those of some that a list does not have.
-func missingFrom(list, some []*authpb.Permission) []*authpb.Permission {
-	return slices.DeleteFunc(slices.Clone(some), func(p *authpb.Permission) bool {
-		return slices.ContainsFunc(list, func(q *authpb.Permission) bool {
-			return p.PermType == q.PermType && string(p.Key) == string(q.Key) && string(p.RangeEnd) == string(q.RangeEnd)
-		})
-	})
 }
 
 // RemoveRole removes a role, also from its users.

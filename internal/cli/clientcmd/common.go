@@ -36,6 +36,12 @@ var offline = commonFlags{
 // onThisMachine is for the commands that use the certificates in a member's data directory.
 var onThisMachine = commonFlags{only: []string{"output"}, why: "works only on the member on this machine"}
 
+// withCertificate is for the commands that use the member on this machine, unless --endpoints names others.
+var withCertificate = commonFlags{
+	only: []string{"output", "endpoints", "ca-file", "cert-file", "key-file"},
+	why:  "uses the member on this machine, or --endpoints with a root's certificate",
+}
+
 // takes reports whether a global flag has an effect on the command. The check of a line, the help and
 // the completion all ask here.
 func (c *command) takes(name string) bool {

@@ -27,7 +27,8 @@ import (
 // CertHelp explains `pando cert`.
 const CertHelp = `Writes ca.crt, NAME.crt and NAME.key into the directory --out, and makes NAME a
 user of both APIs who may use the keys with the given prefixes. The name root
-may do everything. Run it on any member of a cluster that began with --init.
+may do everything. Run it on any member of a cluster that began with --init, or
+elsewhere with --endpoints and a root's certificate.
 
 Run it again for a new certificate. Earlier certificates stay valid, and the
 rights stay as they are, unless --allow or --allow-read replaces all rights of
@@ -35,7 +36,10 @@ the role cert-NAME.`
 
 // CertRevokeHelp explains `pando cert revoke`.
 const CertRevokeHelp = `Ends all certificates of the name, and the tokens and certificates that were
-made with them, and removes the user.`
+made with them, and removes the user.
+
+With --older, it ends all certificates of the name but the newest, and nothing
+else. Run it once the program uses its new certificate.`
 
 // certRequest is `pando cert NAME`.
 type certRequest struct {
@@ -51,10 +55,10 @@ func Cert(f *flags.Set) session.Action {
 	r := &certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour), newKey: ca.NewKey}
 	f.StringVar(&r.out, "out", "", "`Directory` for the files, created if missing. - prints one PEM file that can stand for each.")
 	f.Func("key-type", "`Type` of the key: ecdsa, or rsa for old clients. Default: ecdsa.", r.setKeyType)
-	f.Repeatable("allow", "`Prefix` of the keys to read and write, such as /service/. May be repeated.", r.allow.add)
+	f.Repeatable("allow", "`Prefix` of the keys to read, write and lock, such as /service/. May be repeated.", r.allow.add)
 	f.Repeatable("allow-read", "`Prefix` of the keys to read only. May be repeated.", r.allowRead.add)
 	f.Var(&r.ttl, "ttl", "`Time` after which the certificate expires.")
-	issue := onMember(f, r.issue, "NAME")
+	issue := onCluster(f, r.issue, "NAME")
 	return func(ctx context.Context, s *session.Session, words []string) error {
 		if r.out == "" {
 			return exit.BadLine(errors.New("usage: pando cert NAME --out DIR [--allow PREFIX]..., " +
@@ -65,10 +69,64 @@ func Cert(f *flags.Set) session.Action {
 }
 
 // CertList is `pando cert list`.
-func CertList(f *flags.Set) session.Action { return onMember(f, listHolders) }
+func CertList(f *flags.Set) session.Action { return onCluster(f, listHolders) }
 
 // CertRevoke is `pando cert revoke`.
-func CertRevoke(f *flags.Set) session.Action { return onMember(f, revokeHolder, "NAME") }
+func CertRevoke(f *flags.Set) session.Action {
+	older := f.Bool("older", false, "Keep the newest certificate, the user and its rights.")
+	return onCluster(f, func(ctx context.Context, s *session.Session, m enroll.Certificates, words []string) error {
+		if err := enroll.CheckName(words[0]); err != nil {
+			return err
+		}
+		if *older {
+			return revokeOlder(ctx, s, m, words[0])
+		}
+		return revokeHolder(ctx, s, m, words[0])
+	}, "NAME")
+}
+
+// certAction is a command that works on a cluster's certificates.
+type certAction func(ctx context.Context, s *session.Session, m enroll.Certificates, words []string) error
+
+// onCluster is onMember, unless --endpoints names the cluster.
+func onCluster(f *flags.Set, do certAction, needed ...string) session.Action {
+	local := onMember(f, func(ctx context.Context, s *session.Session, m *enroll.Local, words []string) error {
+		return do(ctx, s, m.Certificates(), words)
+	}, needed...)
+	return func(ctx context.Context, s *session.Session, words []string) error {
+		if err := checkPlace(s, f); err != nil {
+			return exit.BadLine(err)
+		}
+		if !s.NamesEndpoints() || len(words) < len(needed) { // onMember names a missing word
+			return local(ctx, s, words)
+		}
+		endpoints, err := s.FindEndpoints()
+		if err != nil {
+			return err
+		}
+		for i, text := range endpoints {
+			if !strings.Contains(text, "://") { // such a cluster has only TLS
+				endpoints[i] = "https://" + text
+			}
+		}
+		config, err := s.TLSFor(endpoints)
+		if err != nil {
+			return err
+		}
+		return do(ctx, s, enroll.CertificatesAt(endpoints, config), words)
+	}
+}
+
+// checkPlace refuses a mix of the flags for the member on this machine with those for other machines.
+func checkPlace(s *session.Session, f *flags.Set) error {
+	if s.NamesEndpoints() && slices.ContainsFunc([]string{"data-dir", "name", "config-file"}, f.Has) {
+		return errors.New("--data-dir, --name and --config-file have no effect with --endpoints")
+	}
+	if !s.NamesEndpoints() && session.NamesServer(s.HasGlobalFlag) {
+		return errors.New("--ca-file, --cert-file and --key-file need the URLs of members in --endpoints")
+	}
+	return nil
+}
 
 func (r *certRequest) setKeyType(text string) error {
 	switch strings.ToLower(text) {
@@ -101,7 +159,7 @@ func (p *prefixes) add(text string) error {
 
 // issue makes the key here, so that it never travels. The directory is checked first: a failure
 // there should leave no user behind.
-func (r *certRequest) issue(ctx context.Context, s *session.Session, m *enroll.Local, words []string) error {
+func (r *certRequest) issue(ctx context.Context, s *session.Session, m enroll.Certificates, words []string) error {
 	name := words[0]
 	if err := enroll.CheckName(name); err != nil {
 		return err
@@ -124,8 +182,8 @@ func (r *certRequest) issue(ctx context.Context, s *session.Session, m *enroll.L
 	}
 	for _, prefix := range r.allowRead {
 		if !slices.Contains(c.AllowRead, prefix) && !slices.Contains(r.allow, prefix) {
-			return fmt.Errorf("the member runs a release before 1.5.0, and has ignored --allow-read: %s %s. "+
-				"Upgrade the member, and repeat the command", name, abilities(c.Holder))
+			return errors.New("the member runs a release before 1.5.0, and has ignored --allow-read. " +
+				"Upgrade the member, and repeat the command")
 		}
 	}
 	if err := cmp.Or(r.deliver(s, c, ca.EncodeKey(key)), s.Flush()); err != nil {
@@ -145,8 +203,8 @@ func (r *certRequest) deliver(s *session.Session, c enroll.Certificate, key []by
 	if c.AllowRead != nil {
 		report["allowRead"] = c.AllowRead
 	}
-	if c.Edited != nil {
-		report["edited"] = c.Edited
+	if c.Rights != nil {
+		report["rights"] = c.Rights
 	}
 	about := fmt.Sprintf("%s %s; the certificate expires %s", c.Name, abilities(c.Holder), c.Expires.Format(time.RFC3339))
 	if r.out == "-" {
@@ -187,46 +245,21 @@ func (r *certRequest) prepareDir() error {
 
 // abilities is rights with a verb.
 func abilities(h enroll.Holder) string {
-	if h.AllowRead != nil || h.Edited != nil {
-		return "may use " + rights(h)
+	if r := h.Rights; r != nil && r.Read == nil && r.V2 == nil && r.V3 == nil {
+		return "reads and writes " + rights(h)
 	}
-	return "reads and writes " + rights(h)
-}
-
-// describe lists patterns, and marks those that allow only reading or only writing.
-func describe(p auth.Patterns, before string) (all []string) {
-	for _, pattern := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Read, p.Write)))) {
-		switch {
-		case !slices.Contains(p.Write, pattern):
-			pattern += " (read-only)"
-		case !slices.Contains(p.Read, pattern):
-			pattern += " (write-only)"
-		}
-		all = append(all, before+pattern)
-	}
-	return all
+	return "may use " + rights(h)
 }
 
 // rights says which keys a holder reaches.
 func rights(h enroll.Holder) string {
-	readable := slices.Concat(h.Allow, h.AllowRead)
-	all := describe(auth.Patterns{Read: enroll.Starred(readable), Write: enroll.Starred(h.Allow)}, "")
-	if h.Edited != nil {
-		all = append(describe(h.Edited.V2, "v2 "), describe(h.Edited.V3, "v3 ")...)
+	if h.Rights == nil {
+		return "what its roles allow (a member of 1.14.0 or later shows that)"
 	}
-	if h.Adopted {
-		all = append(all, "what its other roles allow")
-	}
-	switch {
-	case h.Name == auth.RootName:
-		return "everything"
-	case all == nil:
-		return "nothing (see --allow)"
-	}
-	return strings.Join(all, ", ")
+	return h.Rights.Text
 }
 
-func listHolders(ctx context.Context, s *session.Session, m *enroll.Local, _ []string) error {
+func listHolders(ctx context.Context, s *session.Session, m enroll.Certificates, _ []string) error {
 	all, err := m.Holders(ctx)
 	if err != nil {
 		return err
@@ -234,7 +267,7 @@ func listHolders(ctx context.Context, s *session.Session, m *enroll.Local, _ []s
 	return s.Format.Print(s.Out, console.JSONList(all), func() error {
 		table := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', 0)
 		for _, h := range all {
-			state := "expires " + h.Expires.Format(time.RFC3339)
+			state := "expires " + cmp.Or(h.LastExpires, h.Expires).Format(time.RFC3339)
 			if h.Ended {
 				state = "needs a new certificate"
 			}
@@ -244,12 +277,16 @@ func listHolders(ctx context.Context, s *session.Session, m *enroll.Local, _ []s
 	})
 }
 
-func revokeHolder(ctx context.Context, s *session.Session, m *enroll.Local, words []string) error {
-	name := words[0]
-	if err := enroll.CheckName(name); err != nil {
+func revokeOlder(ctx context.Context, s *session.Session, m enroll.Certificates, name string) error {
+	h, err := change(ctx, func(ctx context.Context) (enroll.Holder, error) { return m.RevokeOlder(ctx, name) })
+	if err != nil {
 		return err
 	}
-	h, err := change(ctx, func(ctx context.Context) (enroll.Revocation, error) { return m.RevokeHolder(ctx, name) })
+	return s.ShowLine(h, fmt.Sprintf("revoked the older certificates of %s; the newest expires %s", name, h.Expires.Format(time.RFC3339)))
+}
+
+func revokeHolder(ctx context.Context, s *session.Session, m enroll.Certificates, name string) error {
+	h, err := change(ctx, func(ctx context.Context) (enroll.Revocation, error) { return m.Revoke(ctx, name) })
 	if err != nil {
 		return err
 	}

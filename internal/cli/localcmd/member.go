@@ -65,7 +65,7 @@ func (c *MemberFlags) findAndNote(s *session.Session) (*enroll.Local, error) {
 		return nil, err
 	}
 	if name := variableForOtherServer(m.Endpoint); name != "" && *c == (MemberFlags{}) {
-		fmt.Fprintf(s.Err, "note: this command works only on this machine, so it uses the member at %s, "+
+		fmt.Fprintf(s.Err, "note: this command uses the member on this machine, at %s, "+
 			"whatever %s says\n", m.Endpoint, name)
 	}
 	return m, nil

@@ -63,7 +63,7 @@ func (s *Session) clientOf(endpoints []string) (*client.Client, error) {
 	if cfg.Username, cfg.Password, err = s.Credentials(); err != nil {
 		return nil, err
 	}
-	if cfg.TLS, err = s.tlsFor(endpoints); err != nil {
+	if cfg.TLS, err = s.TLSFor(endpoints); err != nil {
 		return nil, err
 	}
 	if s.debug {

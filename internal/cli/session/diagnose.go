@@ -200,7 +200,7 @@ func (s *Session) anonymousRoster(ctx context.Context) (Roster, error) {
 	if err != nil {
 		return Roster{}, err
 	}
-	certificates, err := s.tlsFor(endpoints)
+	certificates, err := s.TLSFor(endpoints)
 	if err != nil {
 		return Roster{}, err
 	}

@@ -44,8 +44,9 @@ func (s *Session) HasGlobalFlag(flag string) bool {
 	return global.Lookup(flag) != nil && (s.Given[flag] || s.Given[global.Short[flag]])
 }
 
-// tlsFor keeps the local member's certificates from other endpoints, such as the other side of a diff.
-func (s *Session) tlsFor(endpoints []string) (*tls.Config, error) {
+// TLSFor returns the certificates for some endpoints. It keeps the local member's certificates from
+// other endpoints, such as the other side of a diff.
+func (s *Session) TLSFor(endpoints []string) (*tls.Config, error) {
 	if m := s.local.member; m != nil && slices.Equal(endpoints, []string{m.Endpoint}) {
 		return m.TLS()
 	}

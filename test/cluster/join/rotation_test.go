@@ -3,11 +3,16 @@
 package join
 
 import (
+	"encoding/json"
 	"net/http"
+	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
+	"pando/internal/cluster/start/enroll"
 	"pando/test/harness/managed"
+	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
 
@@ -87,4 +92,55 @@ func TestNoChangeOfTheReleaseRevivesACertificate(t *testing.T) {
 	if got := a.Pando(t, "cert", "list"); strings.Count(got, "needs a new certificate") != 1 {
 		t.Errorf("only half needs a new certificate: %s", got)
 	}
+}
+
+func TestRotationFromAnotherMachine(t *testing.T) {
+	t.Parallel()
+	m := managed.Start(t, 1)[0]
+	first := certify(t, m, "ci")
+	makeRoot(t, m, "ci")
+	// The first endpoint is down, and the second lacks its scheme.
+	endpoints := "https://" + server.FreeAddr(t) + "," + strings.TrimPrefix(m.Endpoint, "https://")
+	remote := func(dir string, args ...string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), server.Build(t), append(args, "--endpoints", endpoints,
+			"--ca-file", dir+"/ca.crt", "--cert-file", dir+"/ci.crt", "--key-file", dir+"/ci.key")...)
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	says := func(want, dir string, args ...string) {
+		t.Helper()
+		if out, err := remote(dir, args...); err != nil || !strings.Contains(out, want) {
+			t.Fatalf("%v: %v, without %q:\n%s", args, err, want, out)
+		}
+	}
+	app, second := t.TempDir(), t.TempDir()
+	says("/app/*", first, "cert", "app", "--out", app, "--allow", "/app/")
+	says("everything", first, "cert", "ci", "--out", second, "--ttl", "1h")
+	expiry := func() time.Time {
+		var all []enroll.Holder
+		must.Succeed(t, json.Unmarshal([]byte(m.Pando(t, "cert", "list", "-o", "json")), &all))
+		says(all[1].LastExpires.Format(time.RFC3339)+"  everything", second, "cert", "list")
+		return all[1].LastExpires
+	}
+	tomorrow := time.Now().Add(24 * time.Hour)
+	if got := expiry(); got.Before(tomorrow) {
+		t.Errorf("the list has %s, but the first certificate lasts for years", got)
+	}
+
+	says("revoked the older certificates of ci", second, "cert", "revoke", "ci", "--older")
+	if got := expiry(); got.After(tomorrow) {
+		t.Errorf("the list has %s, but the only valid certificate lasts for an hour", got)
+	}
+	if out, err := remote(first, "cert", "revoke", "app"); err == nil || !strings.Contains(out, "no endpoint could serve") {
+		t.Errorf("the first certificate: %v\n%s", err, out)
+	}
+	writes(t, clientOf(t, app, "app"), m, "/app/k")
+	asApp := []string{"--cert-file", app + "/app.crt", "--key-file", app + "/app.key"}
+	m.Pando(t, append(asApp, "lock", "app/job", "--", "true")...)
+	fails(t, m, "Insufficient credentials", append(asApp, "lock", "other/job", "--", "true")...)
+
+	fails(t, m, "has no certificate", "cert", "revoke", "nobody", "--older")
+	fails(t, m, "no effect with --endpoints", "cert", "list", "--endpoints", m.Endpoint, "--data-dir", m.Dir)
+	fails(t, m, "in --endpoints", "cert", "list", "--ca-file", first+"/ca.crt")
+	fails(t, m, "began with --init", "cert", "list", "--endpoints", server.Start(t, server.Options{}).Endpoint)
 }

@@ -30,6 +30,10 @@
 //
 //	local.go    finds the member by its data directory, and sends those requests as root
 //
+// On any machine:
+//
+//	certificates.go  sends the requests of `pando cert`
+//
 // It promises
 //   - that a joiner sends its secret only to a member of the cluster that made the token;
 //   - that the log and the tree hold neither a token nor a private key;

@@ -18,6 +18,7 @@ import (
 	"pando/internal/monitoring/metrics"
 	"pando/internal/security/auth"
 	"pando/internal/security/ca"
+	"pando/internal/security/policy"
 	"pando/store"
 )
 
@@ -51,8 +52,8 @@ type Holder struct {
 	// LastExpires is the latest expiry of the valid certificates.
 	LastExpires time.Time `json:"lastExpires,omitzero"`
 
-	// Edited has the rights of the holder's role, if they differ from the prefixes. It is never stored.
-	Edited *Rights `json:"edited,omitempty"`
+	// Rights are what the certificates allow now. Only responses have them.
+	Rights *policy.Summary `json:"rights,omitempty"`
 }
 
 // CertificateRequest asks for a certificate.
@@ -169,8 +170,7 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 	}
 	s.log.Info("issued a certificate", zap.String("user", name), zap.Strings("allow", h.Allow),
 		zap.Strings("allow-read", h.AllowRead), zap.Time("expires", h.Expires))
-	h.Edited = s.editedRights(s.o.Member.View(), h)
-	return &Certificate{h, string(ca.Encode(c)), string(ca.Encode(a.Certificate))}, nil
+	return &Certificate{withRights(h, s.o.Policy.Rules()), string(ca.Encode(c)), string(ca.Encode(a.Certificate))}, nil
 }
 
 // holderFor returns the record that a new certificate for a name continues. The record has Ended

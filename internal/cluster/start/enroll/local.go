@@ -89,25 +89,6 @@ func (l *Local) RevokeToken(ctx context.Context, id string) error {
 	return l.call(ctx, http.MethodDelete, tokensRoute+"/"+url.PathEscape(id), nil, new(TokenRecord))
 }
 
-// Issue gets a certificate for a name.
-func (l *Local) Issue(ctx context.Context, name string, r CertificateRequest) (c Certificate, err error) {
-	err = l.call(ctx, http.MethodPut, certificatesRoute+"/"+url.PathEscape(name), r, &c)
-	return c, err
-}
-
-// Holders lists the names that have certificates.
-func (l *Local) Holders(ctx context.Context) ([]Holder, error) {
-	var list holderList
-	err := l.call(ctx, http.MethodGet, certificatesRoute, nil, &list)
-	return list.Holders, err
-}
-
-// RevokeHolder ends all certificates of a name.
-func (l *Local) RevokeHolder(ctx context.Context, name string) (h Revocation, err error) {
-	err = l.call(ctx, http.MethodDelete, certificatesRoute+"/"+url.PathEscape(name), nil, &h)
-	return h, err
-}
-
 // Seconds is a TTL as requests have it, rounded up.
 func Seconds(ttl time.Duration) int64 { return int64((ttl + time.Second - 1) / time.Second) }
 

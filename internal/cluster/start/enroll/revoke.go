@@ -94,7 +94,7 @@ func (s *Service) revokeHolder(ctx context.Context, name string) (*Revocation, e
 		r.EndedTokens, err = s.endTokens(ctx, ended)
 	}
 	if err == nil && name != auth.RootName {
-		err = s.withdraw(ctx, name, h.Adopted)
+		err = s.withdraw(ctx, h)
 	}
 	if err != nil {
 		return nil, err

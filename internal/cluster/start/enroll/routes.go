@@ -58,9 +58,9 @@ func (s *Service) route(r *http.Request) (any, error) {
 		if isTokens {
 			return tokenList{validTokens(v)}, err
 		}
-		all := s.Holders(v)
+		all, rules := s.Holders(v), s.o.Policy.Rules()
 		for i, h := range all {
-			all[i].Edited = s.editedRights(v, h)
+			all[i] = withRights(h, rules)
 		}
 		return holderList{all}, err
 	case r.Method == http.MethodPost && name == "" && isTokens:

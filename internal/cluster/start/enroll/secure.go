@@ -98,9 +98,24 @@ func (s *Service) secureV2(ctx context.Context) error {
 			return err
 		}
 	}
-	// Without a role guest, switching authentication on makes one that may do everything.
-	if err := s.setRoleV2(ctx, auth.GuestName, auth.Patterns{Read: []string{}, Write: []string{}}); err != nil || s.o.Member.View().AuthEnabled() {
+	if err := s.emptyGuest(ctx); err != nil || s.o.Member.View().AuthEnabled() {
 		return err
 	}
 	return s.o.V2.Enable(ctx, itself)
+}
+
+// emptyGuest leaves a role guest without rights. Otherwise switching authentication on would make a
+// guest that may do everything.
+func (s *Service) emptyGuest(ctx context.Context) (err error) {
+	change := auth.Role{Role: auth.GuestName}
+	switch guest, missing := s.o.V2.Role(s.o.Member.View(), auth.GuestName); {
+	case missing != nil:
+		change.Permissions.KV = auth.Patterns{Read: []string{}, Write: []string{}} // clients expect lists, not null
+	case guest.Permissions.Empty():
+		return nil
+	default:
+		change.Revoke = &guest.Permissions
+	}
+	_, _, err = s.o.V2.PutRole(ctx, itself, change)
+	return err
 }

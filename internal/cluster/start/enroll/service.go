@@ -20,6 +20,7 @@ import (
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/internal/security/ca"
+	"pando/internal/security/policy"
 	"pando/store"
 	"pando/tree"
 )
@@ -51,6 +52,7 @@ type Options struct {
 	Audit    *audit.Log // may be nil
 	V2       *auth.Service
 	V3       UsersV3
+	Policy   *policy.Service
 	Peers    peer.Network
 	Logger   *zap.Logger
 }

@@ -1,0 +1,103 @@
+package enroll
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"strings"
+	"sync/atomic"
+
+	"pando/internal/network/endpoint"
+	"pando/internal/network/peer"
+)
+
+// Certificates sends the requests of `pando cert`. An error that is a *peer.Refusal with a status below
+// 500 means that nothing has changed.
+type Certificates struct {
+	call func(ctx context.Context, method, path string, request, answer any) error
+}
+
+// Certificates asks the member on this machine, as root.
+func (l *Local) Certificates() Certificates { return Certificates{l.call} }
+
+// CertificatesAt asks the first of some endpoints that takes the request.
+func CertificatesAt(endpoints []string, config *tls.Config) Certificates {
+	return Certificates{remote{endpoints, config}.call}
+}
+
+// Issue gets a certificate for a name.
+func (c Certificates) Issue(ctx context.Context, name string, r CertificateRequest) (made Certificate, err error) {
+	err = c.call(ctx, http.MethodPut, holderPath(name), r, &made)
+	return made, err
+}
+
+// Holders lists the names that have certificates.
+func (c Certificates) Holders(ctx context.Context) ([]Holder, error) {
+	var list holderList
+	err := c.call(ctx, http.MethodGet, certificatesRoute, nil, &list)
+	return list.Holders, err
+}
+
+// Revoke ends all certificates of a name.
+func (c Certificates) Revoke(ctx context.Context, name string) (r Revocation, err error) {
+	err = c.call(ctx, http.MethodDelete, holderPath(name), nil, &r)
+	return r, err
+}
+
+// RevokeOlder ends all certificates of a name but the newest.
+func (c Certificates) RevokeOlder(ctx context.Context, name string) (h Holder, err error) {
+	err = c.call(ctx, http.MethodPost, holderPath(name)+olderSuffix, nil, &h)
+	if peer.StatusOf(err) == http.StatusMethodNotAllowed {
+		err = refuse(http.StatusMethodNotAllowed, "nothing was revoked: --older needs Pando 1.14.0 or later on all members")
+	}
+	return h, err
+}
+
+func holderPath(name string) string { return certificatesRoute + "/" + url.PathEscape(name) }
+
+// remote is a cluster on other machines.
+type remote struct {
+	endpoints []string
+	tls       *tls.Config
+}
+
+// call sends a change to one member at most, because a second revocation would report a missing name.
+func (r remote) call(ctx context.Context, method, path string, request, answer any) error {
+	transport := endpoint.NewTransport(endpoint.Options{TLS: r.tls, Timeout: connectTimeout})
+	defer transport.CloseIdleConnections()
+	client := &http.Client{Transport: transport, CheckRedirect: endpoint.KeepLogin, Timeout: answerTimeout}
+	failures := "no endpoint could serve the request:"
+	for _, base := range r.endpoints {
+		var sent atomic.Bool
+		traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }})
+		err := call(traced, client, method, strings.TrimRight(base, "/")+path, request, answer)
+		if refusal, answered := errors.AsType[*peer.Refusal](err); answered {
+			return explainMissingRoute(refusal)
+		}
+		mayHaveChanged := sent.Load() && method != http.MethodGet && !isTLSAlert(err)
+		if err == nil || mayHaveChanged {
+			return err
+		}
+		failures += fmt.Sprintf("\n  %s: %v", base, err)
+	}
+	return &peer.Refusal{Message: failures}
+}
+
+// isTLSAlert reports whether a server has refused the handshake. With TLS 1.3, a client learns that
+// only after it has written its request.
+func isTLSAlert(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Op == "remote error"
+}
+
+func explainMissingRoute(refusal *peer.Refusal) error {
+	if refusal.Message != "404 Not Found" { // a missing name has its own message
+		return refusal
+	}
+	return refuse(refusal.Status, "this server issues no certificates: only a Pando cluster that began with --init does")
+}
