@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -14,6 +16,7 @@ import (
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/network/endpoint"
+	"pando/internal/security/policy"
 )
 
 // accountAction carries a command out for one user or role.
@@ -55,14 +58,26 @@ func acknowledge(con *console.Console, err error, line string) error {
 	return err
 }
 
-// list prints names, a line each.
-func list(names func(keyspace.Accounts, context.Context) ([]string, error)) session.Action {
+// list prints names, a line each. etcd's routes omit the names that begin with _, so those come from
+// the rules.
+func list(visible func(keyspace.Accounts, context.Context) ([]string, error),
+	every func(*policy.Accounts) iter.Seq[string]) session.Action {
 	return func(ctx context.Context, s *session.Session, words []string) error {
 		return withAccounts(ctx, s, words, session.Target{}, func(c keyspace.Accounts) error {
-			all, err := names(c, ctx)
+			all, err := visible(c, ctx)
 			if err != nil {
 				return err
 			}
+			rules, err := readRules(ctx, s, c)
+			if err != nil && !errors.Is(err, client.ErrNoAccessRoute) { // the rules need a quorum
+				fmt.Fprintln(s.Err, "note: names that begin with _ are missing:", s.Describe(err))
+			}
+			for name := range every(&rules.V2) {
+				if strings.HasPrefix(name, "_") {
+					all = append(all, name)
+				}
+			}
+			slices.Sort(all)
 			return s.Show(console.JSONList(all), func() {
 				for _, name := range all {
 					fmt.Fprintln(s.Out, s.OneLine(name))
@@ -73,10 +88,14 @@ func list(names func(keyspace.Accounts, context.Context) ([]string, error)) sess
 }
 
 // UserList prints the names of all users.
-func UserList(*flags.Set) session.Action { return list(keyspace.Accounts.Users) }
+func UserList(*flags.Set) session.Action {
+	return list(keyspace.Accounts.Users, func(a *policy.Accounts) iter.Seq[string] { return maps.Keys(a.Users) })
+}
 
 // RoleList prints the names of all roles.
-func RoleList(*flags.Set) session.Action { return list(keyspace.Accounts.Roles) }
+func RoleList(*flags.Set) session.Action {
+	return list(keyspace.Accounts.Roles, func(a *policy.Accounts) iter.Seq[string] { return maps.Keys(a.Roles) })
+}
 
 // UserGet prints a user's roles.
 func UserGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
@@ -106,30 +125,23 @@ func UserAdd(ctx context.Context, s *session.Session, c keyspace.Accounts, given
 	return acknowledge(s.Console, c.AddUser(ctx, name, password), "User "+name+" created")
 }
 
-// UserRemove removes a user.
-func UserRemove(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
-	return acknowledge(s.Console, c.RemoveUser(ctx, name), "User "+name+" removed")
-}
+// UserGrant gives roles to a user.
+func UserGrant(f *flags.Set) session.Action { return changeRoles(f, grantRoles) }
 
-// UserPasswd asks for a user's new password, and sets it.
-func UserPasswd(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+// UserRevoke takes roles from a user.
+func UserRevoke(f *flags.Set) session.Action { return changeRoles(f, revokeRoles) }
+
+func grantRoles(ctx context.Context, s *session.Session, c keyspace.Accounts, name string, roles []string) error {
 	if _, err := c.User(ctx, name); err != nil {
 		return err
 	}
-	password, err := s.AskPassword("New password: ")
-	if err != nil {
-		return fmt.Errorf("Error reading password: %w", err)
-	}
-	return acknowledge(s.Console, c.SetPassword(ctx, name, password), "Password updated")
+	return acknowledge(s.Console, c.GrantUser(ctx, name, roles), "User "+name+" updated")
 }
 
-// UserGrant gives roles to a user.
-func UserGrant(f *flags.Set) session.Action { return changeRoles(f, keyspace.Accounts.GrantUser) }
+// accountChange is an accountAction with the value of the command's flags.
+type accountChange[T any] func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string, value T) error
 
-// UserRevoke takes roles from a user.
-func UserRevoke(f *flags.Set) session.Action { return changeRoles(f, keyspace.Accounts.RevokeUser) }
-
-func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, string, []string) error) session.Action {
+func changeRoles(f *flags.Set, change accountChange[[]string]) session.Action {
 	var names []string
 	f.Repeatable("roles", "`Names` of roles, separated by commas. May be repeated.", func(text string) error {
 		for name := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ' ' }) {
@@ -144,10 +156,7 @@ func changeRoles(f *flags.Set, change func(keyspace.Accounts, context.Context, s
 			return exit.Usage("No roles specified; please use `-roles`")
 		}
 		return OnUser(func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
-			if _, err := c.User(ctx, name); err != nil {
-				return err
-			}
-			return acknowledge(s.Console, change(c, ctx, name, names), "User "+name+" updated")
+			return change(ctx, s, c, name, names)
 		})(ctx, s, words)
 	}
 }
@@ -179,54 +188,78 @@ func RoleAdd(ctx context.Context, s *session.Session, c keyspace.Accounts, name 
 	return acknowledge(s.Console, c.AddRole(ctx, name), "Role "+name+" created")
 }
 
-// RoleRemove removes a role.
-func RoleRemove(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
-	return acknowledge(s.Console, c.RemoveRole(ctx, name), "Role "+name+" removed")
-}
-
 // RoleGrant lets a role read or write keys.
-func RoleGrant(f *flags.Set) session.Action { return changeRights(f, keyspace.Accounts.GrantRole) }
+func RoleGrant(f *flags.Set) session.Action { return changeRights(f, grantRights) }
 
 // RoleRevoke takes rights from a role.
-func RoleRevoke(f *flags.Set) session.Action { return changeRights(f, keyspace.Accounts.RevokeRole) }
+func RoleRevoke(f *flags.Set) session.Action { return changeRights(f, revokeRights) }
 
-func changeRights(f *flags.Set,
-	change func(keyspace.Accounts, context.Context, string, client.Grants) error) session.Action {
+func grantRights(ctx context.Context, s *session.Session, c keyspace.Accounts, name string, asked rights) error {
+	if _, err := c.Role(ctx, name); err != nil {
+		return err
+	}
+	return acknowledge(s.Console, c.GrantRole(ctx, name, asked.to(asked.pattern)), "Role "+name+" updated")
+}
+
+func changeRights(f *flags.Set, change accountChange[rights]) session.Action {
 	pattern := f.String("path", "", "`Key`, or the beginning of keys followed by *.")
 	read := f.Bool("read", false, "To read.")
 	write := f.Bool("write", false, "To write.")
 	both := f.Bool("readwrite", false, "To read and to write.")
 	f.Alias("readwrite", "rw")
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		rights, err := rightsOf(s.V3, *pattern, *read, *write, *both)
+		asked, err := rightsOf(s.V3, *pattern, *read, *write, *both)
 		if err != nil {
 			return exit.Usage(err.Error())
 		}
 		return OnRole(func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
-			if _, err := c.Role(ctx, name); err != nil {
-				return err
-			}
-			return acknowledge(s.Console, change(c, ctx, name, rights), "Role "+name+" updated")
+			return change(ctx, s, c, name, asked)
 		})(ctx, s, words)
 	}
 }
 
-func rightsOf(v3 bool, pattern string, read, write, both bool) (client.Grants, error) {
+// rights are the flags of `role grant` and `role revoke`.
+type rights struct {
+	pattern     string
+	read, write bool
+}
+
+func rightsOf(v3 bool, pattern string, read, write, both bool) (rights, error) {
 	if pattern == "" {
-		return client.Grants{}, errors.New("No path specified; please use `-path`")
+		return rights{}, errors.New("No path specified; please use `-path`")
 	}
 	if clean := endpoint.CleanKey(pattern); clean != pattern && !v3 {
-		return client.Grants{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
+		return rights{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
 	}
 	if !flags.ExactlyOne(read, write, both) {
-		return client.Grants{}, errors.New("Please specify exactly one of -read, -write or -readwrite")
+		return rights{}, errors.New("Please specify exactly one of -read, -write or -readwrite")
 	}
-	var g client.Grants
-	if read || both {
-		g.Read = []string{pattern}
+	return rights{pattern, read || both, write || both}, nil
+}
+
+// to returns the same rights to some patterns.
+func (r rights) to(patterns ...string) (g client.Grants) {
+	if r.read {
+		g.Read = patterns
 	}
-	if write || both {
-		g.Write = []string{pattern}
+	if r.write {
+		g.Write = patterns
 	}
-	return g, nil
+	return g
+}
+
+// anyIn reports whether a role has one of the rights to one of some patterns.
+func (r rights) anyIn(role policy.Grants, patterns ...string) bool {
+	asked := r.to(patterns...)
+	return len(common(asked.Read, role.Read))+len(common(asked.Write, role.Write)) > 0
+}
+
+func (r rights) flag() string {
+	switch {
+	case !r.write:
+		return "--read"
+	case !r.read:
+		return "--write"
+	}
+	return "--readwrite"
 }

@@ -22,7 +22,7 @@ func TestOnlyPrefixesChangeTheRightsOfACertificate(t *testing.T) {
 			t.Errorf("the list has %q, want %q", got, want)
 		}
 	}
-	renews("/app/*, /conf/* (read-only)")
+	renews("/_locks/app/*, /app/*, /conf/* (read-only)")
 	expect(t, http.StatusNotFound, app, http.MethodGet, keys+"/conf/k", "")
 	expect(t, http.StatusOK, app, http.MethodPost, m.Endpoint+"/v3/kv/range", `{"key":"L2NvbmYvaw=="}`)
 	expect(t, http.StatusUnauthorized, app, http.MethodPut, keys+"/conf/k", "value=1")
@@ -31,17 +31,24 @@ func TestOnlyPrefixesChangeTheRightsOfACertificate(t *testing.T) {
 	certify(t, m, "app", "--allow", "/app/")
 	m.Pando(t, "role", "revoke", "cert-app", "--path", "/app/*", "--write")
 	m.Etcdctl(t, "role", "grant-permission", "cert-app", "write", "extra")
-	renews("v2 /_locks/app, v2 /_locks/app/*, v2 /app, v2 /app/* (read-only), v3 /_locks/app/*, v3 /app/*, v3 extra (write-only)")
+	renews("/_locks/app/*, /app/* (read-only), v3 extra (write-only)")
 	expect(t, http.StatusUnauthorized, app, http.MethodPut, keys+"/app/k", "value=1")
 	expect(t, http.StatusOK, app, http.MethodPost, put, putV3("extra"))
 
 	certify(t, m, "app", "--allow-read", "*")
-	renews("* (read-only)")
+	renews("v2 /* (read-only), v3 * (read-only)")
 	expect(t, http.StatusForbidden, app, http.MethodPost, put, putV3("/app/k"))
 
 	m.Pando(t, "user", "revoke", "app", "--roles", "cert-app")
 	certify(t, m, "app")
 	expect(t, http.StatusUnauthorized, app, http.MethodGet, keys+"/app/k", "")
+	renews("nothing")
+	m.Pando(t, "role", "grant", "guest", "--path", "/*", "--read")
+	renews("v2 /* (read-only)")
+	m.Pando(t, "user", "grant", "app", "--roles", "root")
+	renews("v2 everything")
+	m.Pando(t, "user", "grant", "app", "--roles", "root", "--v3")
+	renews("everything")
 	fails(t, m, "root may do everything", "cert", "root", "--out", "-", "--allow-read", "/")
 }
 

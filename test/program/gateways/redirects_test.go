@@ -75,7 +75,7 @@ func TestRedirectToAnotherServer(t *testing.T) {
 		const flags = "--no-sync -u root:secret "
 		sameRoute, login := redirecting(t, redirect, other.URL), redirecting(t, redirect, other.URL+"/login?from=")
 		clitest.Says(t, 1, clitest.At(sameRoute, flags+"user add ann:secret"), "no password is sent")
-		clitest.Says(t, 1, clitest.At(login, flags+"role remove r"), "cannot follow the redirect")
+		clitest.Says(t, 1, clitest.At(login, flags+"auth disable"), "cannot follow the redirect")
 		clitest.Says(t, 4, clitest.At(login, flags+"elect --ttl 1h /k me -- true"), "cannot follow the redirect")
 		clitest.Says(t, 2, clitest.At(s.Endpoint, flags+"export --to-etcd3 "+sameRoute), "Error")
 	}

@@ -1,0 +1,80 @@
+package admincmd_test
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"pando/test/harness/clitest"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+// withNamesakes starts a server whose APIs have the same users and roles, and no passwords yet.
+func withNamesakes(t *testing.T, passwordOfV3 string) *server.Server {
+	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
+	clitest.Run(t, s, "user add root:pw", "--v3 user add root:"+passwordOfV3)
+	for _, api := range []string{"", "--v3 "} {
+		clitest.Run(t, s, api+"user add bob:pw", api+"role add shop", api+"role grant shop --path /shop/* --readwrite",
+			api+"user grant bob --roles shop")
+	}
+	return s
+}
+
+func TestCommandsNameWhatV3StillGrants(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := withNamesakes(t, "other")
+	clitest.Run(t, s, "role revoke shop --path /shop/* --read") // an open API grants nothing by its roles
+	clitest.Run(t, s, "auth enable", "-u root:pw --v3 auth enable")
+	for _, line := range []string{
+		"role revoke shop --path /shop/* --write", "user revoke bob --roles shop", "role remove shop", "user remove bob",
+	} {
+		shown := strings.Replace(line, "/shop/*", "'/shop/*'", 1)
+		clitest.Says(t, 1, clitest.At(s.Endpoint, "-u root:pw "+line), " in v2, but v3 still grants the same", "pando --v3 "+shown+"\n")
+		clitest.Run(t, s, "-u root:other --v3 "+line)
+	}
+	if got := clitest.Run(t, s, "-u root:pw user list"); got != "root\n" {
+		t.Errorf("v2 has the users %q", got)
+	}
+	clitest.Run(t, s, "-u root:pw user add ann:pw", "-u root:pw user remove ann")
+}
+
+func TestPasswdFailsIfTheOldPasswordOpensV3(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := withNamesakes(t, "pw")
+	clitest.Run(t, s, "auth enable", "-u root:pw --v3 auth enable")
+	for _, c := range []struct {
+		line, password, says string
+		status               int
+	}{
+		{"-u root:pw user passwd bob", "new", "note: v3's user bob keeps its own password", 0},
+		{"-u root:pw user passwd root", "new", "pando --v3 user passwd root", 1},
+		{"-u root:new user passwd root", "newer", "Password updated", 0},
+	} {
+		cmd := exec.Command(server.Build(t), clitest.At(s.Endpoint, c.line)...)
+		cmd.Stdin = strings.NewReader(c.password + "\n")
+		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != c.status || !strings.Contains(string(out), c.says) {
+			t.Errorf("%s: %v\n%s", c.line, err, out)
+		}
+	}
+}
+
+func TestRemovedRoleDoesNotComeBack(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "role add ops", "role add _spare", "user add _hidden:pw", "user add ann:pw",
+		"user grant _hidden --roles ops,root", "user grant ann --roles ops")
+	clitest.Says(t, 1, clitest.At(s.Endpoint, "role remove root"), "root")
+	clitest.Run(t, s, "role remove ops", "role add ops")
+	for line, want := range map[string]string{
+		"user list": "_hidden ann", "role list": "_spare ops root",
+		"user get ann": "User: ann Roles:", "user get _hidden": "User: _hidden Roles: root",
+	} {
+		if got := strings.Join(strings.Fields(clitest.Run(t, s, line)), " "); got != want {
+			t.Errorf("%s: %q, want %q", line, got, want)
+		}
+	}
+}
