@@ -337,7 +337,7 @@ func TestWrongPasswordsAreBounded(t *testing.T) {
 	as(t, s, "ann")
 }
 
-// TestUsersByEtcdctl is the session of docs/security.md. An etcd that goes on from the directory knows the same users.
+// TestUsersByEtcdctl sets up users with etcd's client. An etcd that goes on from the directory knows the same users.
 func TestUsersByEtcdctl(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
