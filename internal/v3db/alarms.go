@@ -84,7 +84,7 @@ func (p *Space) lackForPuts() lack {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.shortage(cost{values: 1})
+	return p.shortage(cost{values: 1, index: 1})
 }
 
 // Alarm returns the state of Pando's own alarm. It never waits.

@@ -110,14 +110,28 @@ func (d *Database) costOfWrites(writes ...share.Write) (c cost) {
 
 // costOfShare is the cost of a command that begins a share, as of the published state.
 func (d *Database) costOfShare(begin *store.Command) (c cost) {
-	d.sharing.Published().Survey(begin, d.keys, func(from string, w share.Write) {
+	shares := d.sharing.Published()
+	shares.Survey(begin, d.keys, func(from string, w share.Write) {
 		one := d.costOfWrites(w)
 		if from == share.KeepV3 {
 			one = cost{records: one.total()}
+			if !w.Delete && shares.Expires(w.Key) {
+				one.index = deletionWork(1, int64(len(w.Key)))
+			}
 		}
 		c = c.plus(one)
 	})
-	return c
+	if !d.sharing.Any() { // see Space.Memory
+		c.index += d.lessor.endWork.Load()
+	}
+	return c.plus(d.costOfExpiry(begin))
+}
+
+// costOfExpiry is the memory that is counted in advance once a v2 command has put shared keys below
+// a TTL. A few keys cost nothing, so that a small directory can always get its TTL.
+func (d *Database) costOfExpiry(c *store.Command) cost {
+	keys := d.sharing.Published().WouldExpire(c)
+	return cost{index: max(0, deletionWork(keys.Keys, keys.NameBytes)-usualEnd)}
 }
 
 // txn is the cost of the dearer branch.
@@ -198,7 +212,11 @@ func (m *meter) delete(key, end string) cost {
 		return cost{}
 	}
 	c := m.put(key, 0)
-	return cost{other: c.values, records: c.records}.plus(m.workForKey(deletionWork(len(key))))
+	work := deletionWork(1, int64(len(key)))
+	if m.shares.Has(key) {
+		work *= 2
+	}
+	return cost{other: c.values, records: c.records}.plus(m.workForKey(work))
 }
 
 // deletedRanges is the cost of all ranges that were noted. It visits each key once, in the index.

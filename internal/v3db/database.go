@@ -120,7 +120,8 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	d.diskRoom = diskRoom{file: file, log: o.Logger, margin: margin, forecast: margin.Look, stop: make(chan struct{})}
 	d.maxWork = o.Account.Machine() / 32
 	d.space = Space{
-		file: file, disk: &d.diskRoom, records: &d.records, leases: d.lessor, keys: d.KV,
+		file: file, disk: &d.diskRoom, records: &d.records, keys: d.KV,
+		leases: d.lessor, expiries: sharedExpiries{sharing: sharing},
 		account: o.Account, quota: d.options.QuotaBytes, patience: o.Patience, log: o.Logger,
 	}
 	d.space.index.Store(newIndexMemory(0))

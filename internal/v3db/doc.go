@@ -33,6 +33,7 @@
 //	space.go          whether a proposal fits into the quota, the memory and the disk
 //	history.go        compactions that make room
 //	memory.go         the memory of keys and of deletions
+//	expiries.go       the memory that is kept for the expiry of shared directories
 //	fanout.go         events that are too many for mvcc to copy for each watcher
 //	treequota.go    room in the v2 quota for shared keys
 //	cost.go           how much an entry writes, and its memory

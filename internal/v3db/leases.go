@@ -19,13 +19,13 @@ type Leases struct {
 
 	keyBytes atomic.Int64            // see memory
 	ends     map[lease.LeaseID]int64 // the work of deleting each lease's keys; owned by whoever applies
+	endWork  atomic.Int64            // the sum of what those exceed usualEnd by
 }
 
 // usualEnd is the work for a lease's end that needs no room of its own.
 const usualEnd = 1 << 20
 
-// memory is the bytes that the leases take. An expiry cannot be refused, so a lease with many keys
-// also counts the work of deleting them. Any goroutine may call it.
+// memory is the bytes that the leases take. Any goroutine may call it.
 func (l *Leases) memory() int64 { return l.count.Load()*leaseMemory + l.keyBytes.Load() }
 
 // Attach implements lease.Lessor.
@@ -50,9 +50,9 @@ func (l *Leases) countKeys(id lease.LeaseID, keys []lease.LeaseItem, sign int64)
 	before, end := l.ends[id], l.ends[id]
 	for _, item := range keys {
 		l.keyBytes.Add(sign * int64(attachedMemory+len(item.Key)))
-		end += sign * deletionWork(len(item.Key))
+		end += sign * deletionWork(1, int64(len(item.Key)))
 	}
-	l.keyBytes.Add(max(end, usualEnd) - max(before, usualEnd))
+	l.endWork.Add(max(end, usualEnd) - max(before, usualEnd))
 	if end == 0 {
 		delete(l.ends, id)
 	} else {
@@ -64,6 +64,7 @@ func (l *Leases) countKeys(id lease.LeaseID, keys []lease.LeaseItem, sign int64)
 func (l *Leases) Recover(b backend.Backend, deleter lease.RangeDeleter) {
 	l.Lessor.Recover(b, deleter)
 	l.keyBytes.Store(0)
+	l.endWork.Store(0)
 	clear(l.ends)
 }
 

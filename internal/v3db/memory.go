@@ -28,8 +28,9 @@ func nameMemory(length int) int64 {
 	return int64(keyMemory + length + 2*max(0, length-short))
 }
 
-// deletionWork is what the deletion of a key takes until the file has committed it.
-func deletionWork(nameLength int) int64 { return int64(700 + 3*nameLength) }
+// deletionWork is what the deletion of keys takes until the file has committed it. A v3 request that
+// deletes shared keys takes that much again for v2's events.
+func deletionWork(keys, nameBytes int64) int64 { return 700*keys + 3*nameBytes }
 
 // indexMemory counts the bytes of mvcc's index, for one file. The lock of the file's write
 // transaction guards the calls of its methods. Any goroutine may read the atomic fields.
@@ -140,9 +141,19 @@ func recordMemory(change []byte) int64 {
 	return revisionMemory
 }
 
-// Memory implements quota.V3. It counts the keys, their revisions and the leases.
+// Memory implements quota.V3. It counts the keys, their revisions and the leases, and in advance the
+// work of those expiries that delete many keys at once.
 func (p *Space) Memory() (all, history int64) {
 	index := p.index.Load()
-	history = index.history.Load()
-	return index.keys.Load() + history + p.leases.memory(), history
+	keys, history := index.keys.Load(), index.history.Load()
+	ends := p.leases.endWork.Load()
+	if p.expiries.sharing.Any() {
+		ends *= 2 // the keys may be shared
+	}
+	// The room for work is never less than this. Deleting a key takes at most four times its count,
+	// so a member with few keys need not visit them.
+	if spare := p.account.LeastForWork(); 4*keys > spare {
+		ends += max(0, p.expiries.memory()-spare)
+	}
+	return keys + history + p.leases.memory() + ends, history
 }

@@ -80,7 +80,7 @@ func (p Preflight) costWithinMemory(ctx context.Context, r *pb.InternalRaftReque
 		}
 	}
 	need := d.costOf(r, meter{shares: d.sharing.Published(), proposing: true})
-	if r.LeaseRevoke != nil { // Leases.memory has kept the room
+	if r.LeaseRevoke != nil { // Space.Memory has kept the room
 		need.work = 0
 	}
 	return need, d.space.checkWork(need)

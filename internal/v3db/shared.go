@@ -166,7 +166,7 @@ func (d *Database) Reserve(c *store.Command) (release func(), err error) {
 	case c.Method == store.MethodShareStep: // the quota has allowed all steps together
 		need.records = stepRoom
 	case d.sharing.Any():
-		need = d.costOfWrites(d.sharing.Published().Foresee(c)...)
+		need = d.costOfWrites(d.sharing.Published().Foresee(c)...).plus(d.costOfExpiry(c))
 	}
 	return d.reserveShared(need)
 }
@@ -177,17 +177,18 @@ func (d *Database) ReserveAll(commands iter.Seq[*store.Command]) (release func()
 		return func() {}, nil
 	}
 	var writes []share.Write
+	var expiries cost
 	for c := range commands {
-		writes = append(writes, d.sharing.Published().Foresee(c)...)
+		writes, expiries = append(writes, d.sharing.Published().Foresee(c)...), expiries.plus(d.costOfExpiry(c))
 	}
-	return d.reserveShared(d.costOfWrites(writes...))
+	return d.reserveShared(d.costOfWrites(writes...).plus(expiries))
 }
 
 var errTooManyShared = fmt.Errorf("%w: the memory does not suffice to delete so many shared keys at once: "+
 	"`pando rm --v3 -r` deletes them in steps. If v2 has to keep the keys, first end the share without --keep", rpctypes.ErrNoSpace)
 
 func (d *Database) reserveShared(need cost) (release func(), err error) {
-	if need.total() == 0 {
+	if need.total()+need.index == 0 {
 		return func() {}, nil
 	}
 	if need.values > 0 && len(d.Alarms()) > 0 {
@@ -197,8 +198,8 @@ func (d *Database) reserveShared(need cost) (release func(), err error) {
 		return nil, errTooManyShared
 	}
 	if !d.space.reserve(need) {
-		return nil, fmt.Errorf("%w: shared keys need %d bytes in the v3 database; the log says what to do",
-			rpctypes.ErrNoSpace, need.total())
+		return nil, fmt.Errorf("%w: shared keys need %d bytes in the v3 database, and %d of memory; the log says what to do",
+			rpctypes.ErrNoSpace, need.total(), need.index)
 	}
 	return func() { d.space.release(need) }, nil
 }

@@ -1,7 +1,6 @@
 package v3db
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"sync"
@@ -22,14 +21,15 @@ import (
 
 // Space decides which proposals have room, in the quota, the memory and the disk. Any goroutine may use it.
 type Space struct {
-	file    *liveFile
-	disk    *diskRoom
-	records *recordLog
-	leases  *Leases
-	keys    func() mvcc.WatchableKV
-	account *quota.Account
-	quota   int64 // 0: there is none
-	log     *zap.Logger
+	file     *liveFile
+	disk     *diskRoom
+	records  *recordLog
+	leases   *Leases
+	expiries sharedExpiries
+	keys     func() mvcc.WatchableKV
+	account  *quota.Account
+	quota    int64 // 0: there is none
+	log      *zap.Logger
 
 	index     atomic.Pointer[indexMemory] // of the file that is in use
 	compactor atomic.Pointer[compactor]   // nil unless the member may drop its history
@@ -132,10 +132,11 @@ func (p *Space) checkWork(need cost) error {
 
 // shortage says why an entry has no room. The caller holds mu.
 func (p *Space) shortage(need cost) lack {
-	if need.values > 0 {
-		if missing := cmp.Or(p.quotaShortage(need), p.memoryShortage(need)); missing.why != "" {
-			return missing
-		}
+	if missing := p.quotaShortage(need); missing.why != "" {
+		return missing
+	}
+	if missing := p.memoryShortage(need); missing.why != "" {
+		return missing
 	}
 	return lack{why: p.diskShortage(need)}
 }
@@ -150,7 +151,7 @@ func (p *Space) openFile() (b backend.Backend, size int64) {
 
 func (p *Space) quotaShortage(need cost) lack {
 	b, size := p.openFile()
-	if p.quota <= 0 || size == 0 {
+	if need.values == 0 || p.quota <= 0 || size == 0 {
 		return lack{}
 	}
 	used := p.exceed(b, p.quota, need.values)
@@ -169,6 +170,9 @@ func (p *Space) quotaShortage(need cost) lack {
 const usualIndex = 64 << 10
 
 func (p *Space) memoryShortage(need cost) lack {
+	if need.index == 0 {
+		return lack{}
+	}
 	used, history := p.Memory()
 	allowed := p.account.RoomForV3()
 	excess := used + p.reserved(cost{}).index + max(need.index, usualIndex) - allowed

@@ -55,12 +55,15 @@ func (a *Account) room(most, other int64) int64 {
 // RoomForV3 is how many bytes the v3 half may take.
 func (a *Account) RoomForV3() int64 { return a.room(a.machine/2, Used(a.v2.View())) }
 
-// RoomForWork is how many bytes requests may take while they are carried out. Some room is always
-// left, so that a full member can delete. The second result assumes that the history is gone.
+// LeastForWork is the room for work that is always left, so that a full member can delete.
+func (a *Account) LeastForWork() int64 { return a.machine / 16 }
+
+// RoomForWork is how many bytes requests may take while they are carried out. The second result
+// assumes that the history is gone.
 func (a *Account) RoomForWork() (now, withoutHistory int64) {
 	v3, history := a.v3.Memory()
 	left := a.machine/8*5 - Used(a.v2.View()) - v3
-	return max(a.machine/16, left), max(a.machine/16, left+history)
+	return max(a.LeastForWork(), left), max(a.LeastForWork(), left+history)
 }
 
 // Usage returns the bytes of both APIs, and the sum at which v3's puts are refused.

@@ -24,6 +24,7 @@
 //	state.go    the v2 side at one moment
 //	walk.go     both sides in the order of their keys
 //	foresee.go  what a command would write, for the check of room
+//	expiring.go which shared keys lie below a TTL
 //	admit.go    which v3 transactions are refused
 //	tov3.go     what a v2 command changes on the v3 side
 //	tov2.go     what a v3 transaction changes on the v2 side

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -313,4 +314,35 @@ func TestV2CannotDeleteMoreSharedKeysThanFit(t *testing.T) {
 		}
 	}
 	c.removeInSteps()
+}
+
+// expireIn gives the v2 directory /d a TTL.
+func (c *capped) expireIn(seconds string) *keys.Answer {
+	return server.Do(c.t, c.Endpoint, "PUT", "/v2/keys/d", "dir", "true", "prevExist", "true", "ttl", seconds)
+}
+
+func TestASharedDirectoryHasRoomToExpire(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	c := startCapped(t, "--ttl-grace=0")
+	server.Pando(t, "--endpoints", c.Endpoint, "share", "/d")
+	must.Succeed(t, c.put(load{keys: 20_000, nameBytes: 800}))
+	if refused := c.expireIn("1"); !strings.Contains(string(refused.Body), "database space exceeded") {
+		t.Fatalf("a TTL for more keys than can expire gets %v, want a refusal", refused)
+	}
+	c.removeInSteps()
+	must.Succeed(t, c.put(load{keys: 1, nameBytes: 800}))
+	if a := c.expireIn("3600"); !a.OK() {
+		t.Fatalf("a TTL for one key gets %v", a)
+	}
+	c.fill(load{nameBytes: 800})
+	if n := c.count(); n >= 20_000 {
+		t.Errorf("%d keys fit below the TTL, want fewer than were refused before", n)
+	}
+	if a := c.expireIn("1"); !a.OK() {
+		t.Fatalf("a further TTL gets %v", a)
+	}
+	server.Until(t, "the keys have expired", func() bool { return c.count() == 0 })
+	c.crashAndStart()
+	must.Succeed(t, c.put(load{keys: 1000, nameBytes: 800}))
 }
