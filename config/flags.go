@@ -223,8 +223,8 @@ func (f *flags) webFlags(s *flag.FlagSet) {
 			"only if a port has its default listen URLs, or all client URLs are on loopback. Browsers may then "+
 			"use IP addresses and the server's own names.")
 	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false,
-		"While authentication is off, let other machines download /v2/snapshot, a backup of all data. Without "+
-			"this flag, only the server's own machine may download it.")
+		"While authentication is off, let other machines download a backup of all data: /v2/snapshot, or a v3 "+
+			"snapshot with v2 keys. Without this flag, only the server's own machine may download it.")
 	f.selfFlags(s)
 	f.ui = choice{value: "on", of: []string{"off", "readonly", "on"}}
 	s.Var(&f.ui, "ui",

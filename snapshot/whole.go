@@ -23,6 +23,8 @@ type Backup interface {
 	// Outgrown reports whether the backup has to be given up, because it makes the v3 database grow.
 	// It may be called while another goroutine writes or closes the backup.
 	Outgrown() bool
+	// Halves is for a caller that writes the backup in another form. Closing the halves closes the backup.
+	Halves() Whole
 }
 
 // Whole is a state on its way to somebody else, in the form of OpenWhole. Database is nil if the Stream is all there is.

@@ -301,6 +301,9 @@ func TestEtcdSnapshot(t *testing.T) {
 		fillBoth(t, server.Start(t, server.Options{Dir: empty}))
 
 		want := both{v3: fillBoth(t, s).v3}
+		if binary == "" { // without v2 keys, Pando's file has etcd's form
+			server.Do(t, s.Endpoint, http.MethodDelete, "/v2/keys/s?recursive=true")
+		}
 		server.RealEtcdctl(t, "3", "--endpoints", s.Endpoint, "snapshot", "save", file)
 		want.inspectedIn(t, file)
 		pando(t, "restore", file, "--data-dir", dir)

@@ -14,8 +14,9 @@ import (
 func TestRestoreGivesOutNoIndexAgain(t *testing.T) {
 	t.Parallel()
 	s, file := server.Start(t, server.Options{}), newPath(t)
-	clitest.Run(t, s, "set /a 1", "set --v3 /a 1", "backup "+file)
-	snapshot := saved(t, s)
+	clitest.Run(t, s, "set --v3 /a 1")
+	snapshot := saved(t, s) // without v2 keys
+	clitest.Run(t, s, "set /a 1", "backup "+file)
 	must.Succeed(t, s.Stop())
 	const revision = 2
 	const usual = 100_000_000 // with ten times as much, the third restore would pass the 32 bits of old clients

@@ -17,11 +17,12 @@ import (
 	"pando/store/compat"
 )
 
-// A file of `etcdctl snapshot save` is a bbolt database and its SHA-256. It has no v2 half.
+// A file of `etcdctl snapshot save` is a bbolt database and its SHA-256. If Pando had v2 keys, the v2
+// half lies between the two, as a snapshot.Appendix.
 const (
 	boltMagic       = 0xED0CDAED
 	boltMagicOffset = 16
-	sector          = 512 // divides the size of the database in such a file
+	sector          = snapshot.Sector
 )
 
 // isEtcdSnapshot reports whether a file begins as a database.
@@ -31,18 +32,18 @@ func beginsAsDatabase(head []byte) bool {
 	return len(head) >= boltMagicOffset+4 && binary.NativeEndian.Uint32(head[boltMagicOffset:]) == boltMagic
 }
 
-// readEtcdSnapshot copies the database out of such a file and returns its size. A hash has to be right
-// if there is one.
-func readEtcdSnapshot(to io.Writer, r io.Reader, size int64, hashOptional bool) (int64, error) {
+// checkHash reads such a file, and returns its size without the hash. A hash has to be right if there
+// is one.
+func checkHash(r io.Reader, size int64, hashOptional bool) (int64, error) {
 	switch rest := size % sector; {
 	case rest != sha256.Size && hashOptional:
-		return io.CopyN(to, r, size)
+		return io.CopyN(io.Discard, r, size)
 	case rest != sha256.Size:
 		return 0, errors.New("not a whole snapshot: it has no hash at its end. " +
 			"If it is the file member/snap/db of a stopped server, restore the whole data directory, or the file with --skip-hash-check")
 	}
 	sum, want := sha256.New(), make([]byte, sha256.Size)
-	n, err := io.CopyN(io.MultiWriter(to, sum), r, size-sha256.Size)
+	n, err := io.CopyN(sum, r, size-sha256.Size)
 	if err == nil {
 		_, err = io.ReadFull(r, want)
 	}
@@ -53,23 +54,59 @@ func readEtcdSnapshot(to io.Writer, r io.Reader, size int64, hashOptional bool) 
 	return n, err
 }
 
+// v2Half returns the unverified v2 half of such a file, or nil if it has none. end is the file's size
+// without the hash.
+func v2Half(file *os.File, size, end int64, database v3db.Summary) (*io.SectionReader, error) {
+	if has, err := snapshot.HasAppendix(file, database.Bytes); !has {
+		return nil, err
+	}
+	half, err := snapshot.OpenAppendix(file, database.Bytes, end)
+	if hasHash := end < size; hasHash {
+		return half, err
+	}
+	// A file without a hash may be a server's database, in which etcd's restore has left an appendix.
+	// That appendix is damaged, or older than the database.
+	var found snapshot.Found
+	if err == nil {
+		found, err = snapshot.Verify(io.NewSectionReader(half, 0, half.Size()), half.Size(), nil)
+	}
+	if err != nil || (database.Index != 0 && database.Index != found.Meta.Index) {
+		return nil, nil
+	}
+	return half, nil
+}
+
 // inspectEtcds is InspectFile for such a file, or for a server's database.
 func (v Visitor) inspectEtcds(name string, r io.Reader, size int64) (*Contents, error) {
-	n, err := readEtcdSnapshot(io.Discard, r, size, true)
+	end, err := checkHash(r, size, true)
 	if err != nil {
 		return nil, err
 	}
-	c := &Contents{Bytes: size, V3Bytes: n, NoHash: n == size}
-	if err := v.survey(c, name); err != nil || !c.NoHash || size-c.V3.Bytes >= sha256.Size {
+	c := &Contents{Bytes: size, V3Bytes: end, NoHash: end == size}
+	if err := v.survey(c, name); err != nil {
 		return c, err
 	}
 	return c, withFile(name, func(file *os.File, _ int64) error {
-		rest, err := io.ReadAll(io.NewSectionReader(file, c.V3.Bytes, sha256.Size))
-		if len(bytes.Trim(rest, "\x00")) > 0 { // a server's file may be padded
-			return errors.New("not a whole snapshot: it is cut off within the hash at its end")
+		if err := checkPadding(file, end); err != nil {
+			return err
 		}
+		half, err := v2Half(file, size, end, *c.V3)
+		if half == nil {
+			return err
+		}
+		tree, err := v.scan(half, half.Size())
+		c.Meta, c.Index, c.Keys, c.V3Bytes = tree.Meta, tree.Index, tree.Keys, c.V3.Bytes
 		return err
 	})
+}
+
+// checkPadding refuses data that ends within a sector, except for the zeros behind a server's database.
+func checkPadding(file *os.File, end int64) error {
+	rest, err := io.ReadAll(io.NewSectionReader(file, end-end%sector, end%sector))
+	if len(bytes.Trim(rest, "\x00")) > 0 {
+		return errors.New("not a whole snapshot: it is cut off before the end of its hash")
+	}
+	return err
 }
 
 // oldestV3Version is the cluster version of a database that names none.
@@ -82,24 +119,37 @@ func opensV3(clusterVersion string) store.Command {
 	}
 }
 
-// readEtcds verifies such a file, and makes s the empty v2 half that belongs to it.
-func (r *Restore) readEtcds(name string, s *store.Store) (source, error) {
-	extract := func(to io.Writer) error {
-		return withFile(name, func(file *os.File, size int64) error {
-			_, err := readEtcdSnapshot(to, file, size, r.SkipHashCheck)
-			return err
-		})
-	}
-	if err := extract(io.Discard); err != nil {
+// readEtcds verifies such a file, and loads its v2 half into s.
+func (r *Restore) readEtcds(file *os.File, size int64, s *store.Store) (source, error) {
+	end, err := checkHash(file, size, r.SkipHashCheck)
+	if err != nil {
 		return source{}, err
 	}
-	found, err := v3db.Survey(name, func(string, int) {})
+	found, err := v3db.Survey(file.Name(), func(string, int) {})
 	if r.SkipHashCheck {
 		err = v3db.IgnoreChecksum(err)
 	}
 	if err != nil {
 		return source{}, err
 	}
+	half, err := v2Half(file, size, end, found)
+	if err != nil {
+		return source{}, err
+	}
+	if half == nil {
+		m := r.makeV2Half(s, found)
+		return source{meta: m, database: copyDatabase(file.Name(), end, m), ofEtcdctl: true, lacksV2: true}, nil
+	}
+	loaded, err := loadV2Half(half, half.Size(), s)
+	src := source{meta: loaded.Meta, ofEtcdctl: true}
+	if s.HasV3() { // otherwise the database is only there for etcd's tools
+		src.database = copyDatabase(file.Name(), found.Bytes, loaded.Meta)
+	}
+	return src, err
+}
+
+// makeV2Half makes s the empty v2 half that belongs to a database.
+func (r *Restore) makeV2Half(s *store.Store, found v3db.Summary) snapshot.Meta {
 	m := snapshot.Meta{Index: max(found.Index, 1), Term: 1}
 	s.Apply(m.Index, m.Term, opensV3(found.ClusterVersion))
 	ofEtcd34 := found.ClusterVersion != "" && !compat.Applied(s).Before34() // only etcd stores a version
@@ -113,12 +163,36 @@ func (r *Restore) readEtcds(name string, s *store.Store) (source, error) {
 				"so the v2 API is off unless the server has --enable-v2")
 		}
 	}
-	return source{m, func(file string) error {
+	return m
+}
+
+// copyDatabase returns source.database for the first bytes of a file.
+func copyDatabase(name string, size int64, m snapshot.Meta) func(file string) error {
+	extract := func(to io.Writer) error {
+		return withFile(name, func(file *os.File, _ int64) error {
+			_, err := io.CopyN(to, file, size)
+			return err
+		})
+	}
+	return func(file string) error {
 		if err := WriteDurably(file, extract); err != nil {
 			return err
 		}
 		return v3db.Detach(file, m.Index, m.Term)
-	}}, nil
+	}
+}
+
+// HasAppendix reports whether the v2 half of a snapshot follows a server's database, as it does when
+// etcd's tools have restored that snapshot. A database that cannot be read has none.
+func HasAppendix(database string) (has bool) {
+	found, err := v3db.Survey(database, func(string, int) {})
+	if err == nil {
+		err = withFile(database, func(file *os.File, _ int64) (err error) {
+			has, err = snapshot.HasAppendix(file, found.Bytes)
+			return err
+		})
+	}
+	return has && err == nil
 }
 
 // restrictions returns what a takeover of the cluster would keep in force. Those about

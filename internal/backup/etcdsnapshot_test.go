@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -34,7 +35,6 @@ func TestClusterOfEtcdSnapshot(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	before, file, ctx := fillBoth(t, s).v3, saved(t, s), t.Context()
-	s.AwaitLog(t, "the keys of the v2 API are not in a snapshot", "pando backup")
 	restored := cluster.New(t, cluster.Options{Size: 3, Direct: true})
 	members := restored.Members()
 	for i, m := range members {
@@ -88,7 +88,7 @@ func TestRevisionOfBackupWithoutV3(t *testing.T) {
 func TestSnapshotInPlaceOfDatabase(t *testing.T) {
 	t.Parallel()
 	s, dir, restored := server.Start(t, server.Options{}), t.TempDir(), newPath(t)
-	want, database := both{v3: fillBoth(t, s).v3}, filepath.Join(dir, "member", "snap", "db")
+	want, database := fillBoth(t, s), filepath.Join(dir, "member", "snap", "db")
 	must.Succeed(t, os.MkdirAll(filepath.Dir(database), 0o700), os.Rename(saved(t, s), database))
 	advice := []string{"restore", database, "--skip-hash-check", "--data-dir"}
 	server.Launch(t, server.Options{Dir: dir, Args: force}).Exits(t, 1, "pando "+strings.Join(advice, " "), "failed to join")
@@ -117,10 +117,11 @@ func TestDamagedEtcdSnapshot(t *testing.T) {
 			t.Errorf("%d of %d bytes: inspect: %v; restore: %v", size, len(whole), inspected, restored)
 		}
 	}
+	pages := bytes.Index(whole, []byte("pando:v2"))/4096 + 1 // and the first of the appendix
 	seed := seeds.Of(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range 200 {
-		at := random.IntN(len(whole)/4096)*4096 + random.IntN(128) // where a page describes itself
+		at := random.IntN(pages)*4096 + random.IntN(128) // where a page describes itself
 		flip := byte(1 + random.IntN(255))
 		whole[at] ^= flip
 		if inspected, restored := try(whole); inspected == nil || restored == nil {

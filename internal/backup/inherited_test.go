@@ -27,7 +27,7 @@ func TestSnapshotOfOldEtcdDemandsNoCertificates(t *testing.T) {
 		r := &replay{scratch: t.TempDir()}
 		r.begin()
 		file := fixtures.Unpack(t, "etcd-"+version+"-both.tar.gz") + "/data/member/snap/db"
-		if _, err := (&Restore{SkipHashCheck: true}).readEtcds(file, r.store); err != nil {
+		if _, err := (&Restore{SkipHashCheck: true}).read(file, r.store); err != nil {
 			t.Fatal(err)
 		}
 		r.store.Publish(1, 1)

@@ -17,7 +17,7 @@ import (
 
 // Contents describes a backup or a data directory.
 type Contents struct {
-	Meta    snapshot.Meta // zero for a file of `etcdctl snapshot save`, which has no v2 half
+	Meta    snapshot.Meta // zero for a file of `etcdctl snapshot save` that has no v2 half
 	Index   uint64        // the etcd index
 	Keys    int64         // of the v2 API, without directories
 	Bytes   int64         // of the backup

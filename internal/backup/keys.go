@@ -34,13 +34,13 @@ func ReadKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key,
 }
 
 func readKeys(file string, ofV3 bool, wanted func(key string) bool) (keys []Key, shares []string, err error) {
-	if isEtcdSnapshot(file) && !ofV3 {
-		return nil, nil, errors.New("it is a snapshot of the v3 API, and has no v2 keys: use --v3")
-	}
 	s := store.New(store.Options{HistorySize: 1})
 	found, err := new(Restore).read(file, s)
 	if err != nil {
 		return nil, nil, err
+	}
+	if found.lacksV2 && !ofV3 {
+		return nil, nil, errors.New("it is a snapshot of the v3 API, and has no v2 keys: use --v3")
 	}
 	if found.database == nil && ofV3 {
 		return nil, nil, errors.New("it has no keys of the v3 API")

@@ -39,8 +39,8 @@ type Restore struct {
 	// which the restored cluster has yet to reach is told to read again.
 	// The revision of the v3 API jumps as far, and earlier ones count as compacted.
 	Bump uint64
-	// BumpByDefault sets Bump to DefaultBump, unless File is from `etcdctl snapshot save`. Such a file
-	// keeps its revision, as with etcd's tools, so that hashes can be compared after a move.
+	// BumpByDefault sets Bump to DefaultBump if File has a v2 half. A file of `etcdctl snapshot save`
+	// still keeps its revision, as with etcd's tools, so that hashes can be compared after a move.
 	BumpByDefault bool
 	// BumpRevision is how far the revision alone jumps, in place of Bump. As in etcdutl it goes together
 	// with MarkCompacted, by which the user confirms that earlier revisions cannot be read any more.
@@ -57,6 +57,8 @@ type source struct {
 	meta snapshot.Meta
 	// database writes the v3 half to a file, durably except for its name. It is nil if there is none.
 	database func(file string) error
+	// ofEtcdctl is true of a file of `etcdctl snapshot save`, and lacksV2 if that file has no v2 half.
+	ofEtcdctl, lacksV2 bool
 }
 
 // DefaultBump is more than most clusters write between two backups. It still leaves room for twenty
@@ -145,7 +147,7 @@ func (r *Restore) restore(file string) error {
 	if err != nil {
 		return r.about(err)
 	}
-	raised := r.BumpByDefault && !isEtcdSnapshot(file)
+	raised := r.BumpByDefault && !found.lacksV2
 	if raised {
 		r.Bump = DefaultBump
 	}
@@ -208,6 +210,9 @@ func (r *Restore) bumped(s *store.Store, found source) func(file string) error {
 		extract = func(file string) error { return v3db.CreateEmpty(file, m.Index, m.Term) }
 	}
 	by := cmp.Or(r.BumpRevision, r.Bump)
+	if r.BumpByDefault && found.ofEtcdctl {
+		by = r.BumpRevision
+	}
 	if extract == nil || by == 0 {
 		return extract
 	}
@@ -273,26 +278,32 @@ func (f sizedFile) Size() int64 { return f.size }
 
 // read verifies the backup and loads its v2 half.
 func (r *Restore) read(name string, s *store.Store) (src source, err error) {
-	if isEtcdSnapshot(name) {
-		return r.readEtcds(name, s)
-	}
 	err = withFile(name, func(file *os.File, size int64) error {
-		var install func()
-		found, err := snapshot.Verify(file, size, func(payload io.Reader) (err error) {
-			install, err = s.Prepare(payload)
-			return err
-		})
-		if err != nil {
+		if isEtcdSnapshot(name) {
+			src, err = r.readEtcds(file, size, s)
 			return err
 		}
-		install()
+		found, err := loadV2Half(file, size, s)
 		src.meta = found.Meta
 		if found.Database > 0 {
 			src.database = func(to string) error { return r.extractDatabase(name, to) }
 		}
-		return nil
+		return err
 	})
 	return src, err
+}
+
+// loadV2Half verifies a state of size bytes, and makes it the content of s.
+func loadV2Half(r io.Reader, size int64, s *store.Store) (snapshot.Found, error) {
+	var install func()
+	found, err := snapshot.Verify(r, size, func(payload io.Reader) (err error) {
+		install, err = s.Prepare(payload)
+		return err
+	})
+	if err == nil {
+		install()
+	}
+	return found, err
 }
 
 // extractDatabase writes and verifies the database of a backup. It is durable but for its name.

@@ -167,7 +167,7 @@ func TestPackedBackupsAndPipes(t *testing.T) {
 		{`gzip -k b db; $0 restore b.gz --data-dir gz --bump-index 0`, "restored to"},
 		{`cat b | $0 restore - --data-dir in --bump-index 0 && cmp {gz,in}/restore.snap`, "restored to"},
 		{`$0 restore <(cat b.gz) --data-dir pipe --bump-index 0 && cmp {gz,pipe}/restore.snap`, "restored to"},
-		{`$0 restore - --data-dir v3 <db.gz`, "a snapshot of the v3 API"},
+		{`$0 restore - --data-dir v3 <db.gz && $0 inspect v3/restore.snap`, " keys=1 "},
 		{`cmp <($0 inspect b) <($0 inspect b.gz) && cat b | $0 inspect -`, "v3: revision="},
 		{`$0 --endpoints $1 undo /s --from b.gz --yes`, "nothing to do"},
 		{`! head -c -4 b.gz | $0 restore - --data-dir bad`, "standard input: not a whole snapshot"},

@@ -82,8 +82,9 @@ type image struct {
 	outgrown func() bool // nil without a database
 }
 
-func (i *image) Index() uint64  { return i.index }
-func (i *image) Outgrown() bool { return i.outgrown != nil && i.outgrown() }
+func (i *image) Halves() snapshot.Whole { return i.Whole }
+func (i *image) Index() uint64          { return i.index }
+func (i *image) Outgrown() bool         { return i.outgrown != nil && i.outgrown() }
 
 // Image returns the published state, and holds it until the caller closes it. Writes wait only for
 // the moment in which the database is committed. A damaged database is refused.

@@ -1,9 +1,7 @@
 package admin
 
 import (
-	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
@@ -11,6 +9,7 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
+	"pando/internal/network/netaddr"
 	"pando/snapshot"
 )
 
@@ -22,13 +21,10 @@ type Snapshots struct {
 	ClusterID uint64
 }
 
-// unixClient is the address of all clients that come through a unix socket.
-const unixClient = "@"
-
 // Serve sends all keys, hidden ones too, with users, roles and the hashes of their passwords: to the role root alone
 // or, where authentication is off, to this machine alone, unless Remote opens it.
 func (s *Snapshots) Serve(w http.ResponseWriter, r *http.Request) error {
-	if !s.Gate.Guard.Now().Any() && !s.Remote && !fromThisMachine(r) {
+	if !s.Gate.Guard.Now().Any() && !s.Remote && !netaddr.FromThisMachine(r.RemoteAddr, r.Header.Values) {
 		wire.WriteMessage(w, http.StatusForbidden, "while authentication is off, a snapshot is only sent to the machine of the server; "+
 			"--remote-backups opens it to everybody who can reach this port")
 		return nil
@@ -65,18 +61,4 @@ func (s *Snapshots) Serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	return nil
-}
-
-// fromThisMachine reports whether nobody else can have asked. A proxy on this machine may speak for anybody.
-func fromThisMachine(r *http.Request) bool {
-	from := wire.ClientAddress(r)
-	return !wire.IsForwarded(r) && (from == unixClient || isOwnAddress(net.ParseIP(from)))
-}
-
-func isOwnAddress(ip net.IP) bool {
-	own, _ := net.InterfaceAddrs() // if they cannot be listed, loopback has to do
-	return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
-		network, ok := a.(*net.IPNet)
-		return ok && network.IP.Equal(ip)
-	})
 }

@@ -63,6 +63,7 @@ func (s *Server) Gateway() http.Handler {
 		runtime.WithLegacyHeaderMatching(),      // Grpc-Metadata-Token and the like
 		runtime.WithDisableHTTPMethodOverride(), // an override would consume the body as a form
 		runtime.WithMetadata(keepUnprintable),
+		runtime.WithMetadata(noteMachine),
 		runtime.WithMetadata(s.callers.passOnJSON),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, &asEtcd35{runtime.JSONPb{
 			MarshalOptions: protojson.MarshalOptions{UseProtoNames: true},

@@ -18,6 +18,7 @@ import (
 	"pando/internal/security/auth"
 	"pando/internal/security/budget"
 	"pando/internal/security/traffic"
+	"pando/snapshot"
 )
 
 // Options configure a Server. 0 is a value only where it is explained.
@@ -57,6 +58,11 @@ type Options struct {
 	Guard *access.Guard
 	// Dismiss surrounds each deletion of a user that a client asks for.
 	Dismiss auth.Dismissal
+
+	// Backup returns the state of both APIs, as of one entry. Its caller closes the result.
+	Backup func() (snapshot.Backup, error)
+	// RemoteBackups lets any machine get v2's keys in a snapshot while no API has passwords.
+	RemoteBackups bool
 
 	// Budget bounds what clients hold, together with those of the v2 API.
 	Budget *budget.Budget

@@ -5,16 +5,23 @@ import (
 	"context"
 	"crypto/sha256"
 	"hash"
+	"net/http"
+	"strconv"
+	"strings"
 	"time"
 
+	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"pando/internal/api/grpcserver"
 	"pando/internal/network/httpconn"
+	"pando/internal/network/netaddr"
 	"pando/internal/security/access"
 	"pando/internal/security/budget"
+	"pando/snapshot"
 	"pando/store"
 	"pando/tree"
 )
@@ -25,12 +32,12 @@ const quorumPatience = 2 * time.Second
 // tooSlow is the reason that the log gives for disconnecting a slow reader.
 const tooSlow = "it reads a snapshot too slowly"
 
-// errOnlyV2Keys refuses a snapshot that its owner would take for a backup.
-var errOnlyV2Keys = status.Error(codes.FailedPrecondition, "all keys of this cluster are in the v2 API, "+
-	"so a snapshot of the v3 API would have none of them: run `pando backup FILE`, which saves both")
+// errRemoteSnapshot refuses a caller whom /v2/snapshot refuses too.
+var errRemoteSnapshot = status.Error(codes.PermissionDenied, "this snapshot would have the keys of the v2 API, so while "+
+	"authentication is off, it is only sent to the machine of the server; --remote-backups opens it to everybody who can reach this port")
 
-// Snapshot sends the database, and then its SHA-256. Without a quorum it sends what this member
-// has: that is when a snapshot is needed most.
+// Snapshot sends the database, then the v2 half as an appendix if that half has keys, and then the
+// SHA-256 of both. Without a quorum it sends what this member has: that is when a snapshot is needed most.
 func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	ctx := stream.Context()
 	if err := m.member.AwaitV3(ctx); err != nil {
@@ -39,25 +46,106 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	if !m.catchUp(ctx) && ctx.Err() == nil {
 		m.warnSeldom("sending a snapshot that no quorum has confirmed: it may lack the latest writes")
 	}
-	if hasKeys(m.db.Options().Store.View().Root().Child(store.KeysPrefix[1:])) {
-		if !m.db.HasKeys() {
-			return errOnlyV2Keys
-		}
-		m.warnSeldom("the keys of the v2 API are not in a snapshot of the v3 API: pando backup FILE saves both")
-	}
-	image, err := m.reader.Image()
-	if err != nil {
-		return asStatus(err)
-	}
 	account := grpcserver.CallOf(ctx).Account()
-	to := &blobs{stream: stream, guard: m.options.Guard, account: account, left: image.Size(), sum: sha256.New()}
-	stop := account.CutWhen(tooSlow, m.db.Outgrown())
-	_, err = image.WriteTo(to)
-	stop()
-	if err = cmp.Or(err, image.Close()); err != nil {
+	to := &blobs{stream: stream, guard: m.options.Guard, account: account, sum: sha256.New()}
+	send := m.sendDatabase
+	if hasKeys(m.view().Root().Child(store.KeysPrefix[1:])) {
+		send = m.sendBoth
+	}
+	if err := send(to); err != nil {
 		return asStatus(err)
 	}
 	return to.send(to.sum.Sum(nil))
+}
+
+func (m *maintenanceServer) view() *store.View { return m.db.Options().Store.View() }
+
+// sendDatabase sends the pages of the database, which is empty if the v3 API has not been used.
+func (m *maintenanceServer) sendDatabase(to *blobs) error {
+	pages, err := m.reader.Image()
+	if err != nil {
+		return err
+	}
+	return m.sendPages(to, pages)
+}
+
+// sendPages sends the pages of a database, and closes them.
+func (m *maintenanceServer) sendPages(to *blobs, pages snapshot.Database) error {
+	to.left += pages.Size()
+	stop := to.account.CutWhen(tooSlow, m.db.Outgrown())
+	_, err := pages.WriteTo(to)
+	stop()
+	return cmp.Or(err, pages.Close())
+}
+
+// sendBoth sends both halves of the state, as of one entry.
+func (m *maintenanceServer) sendBoth(to *blobs) error {
+	ctx := to.stream.Context()
+	if err := m.allowV2Half(ctx); err != nil {
+		return err
+	}
+	replaced := m.view().Replaced()
+	backup, err := m.options.Backup()
+	if err != nil {
+		return err
+	}
+	whole := backup.Halves()
+	if err := m.allowV2Half(ctx); err != nil { // passwords may have been switched on meanwhile
+		return cmp.Or(err, whole.Close())
+	}
+	release := m.options.Budget.Pin(budget.Pin{
+		Account: to.account, Remote: from(ctx), Size: whole.Stream.Size(),
+		Replaced: func() int64 { return m.view().Replaced() - replaced },
+		Abort:    func() { to.account.Cut(tooSlow) },
+	})
+	defer release()
+	appendix := snapshot.Appendix{Stream: whole.Stream}
+	to.left = appendix.Size()
+	if whole.Database == nil {
+		err = m.sendDatabase(to)
+	} else {
+		err = m.sendPages(to, whole.Database)
+	}
+	if err == nil {
+		_, err = appendix.WriteTo(to)
+	}
+	return err
+}
+
+// allowV2Half refuses a caller who may have the database, but whom /v2/snapshot would refuse.
+func (m *maintenanceServer) allowV2Half(ctx context.Context) error {
+	switch m.options.Guard.Now().Need(access.V3, access.Server) {
+	case access.RootV2:
+		return m.authorizer.allowRootV2(ctx)
+	case access.Anybody:
+		if !m.options.RemoteBackups && !fromThisMachine(ctx) {
+			return errRemoteSnapshot
+		}
+	}
+	return nil // the stream admits only v3's root, at each message
+}
+
+// machineKey is the metadata by which the gateway tells where a request in JSON comes from.
+const machineKey = "pando-from-this-machine"
+
+// noteMachine sets machineKey, behind any value that the client has sent. Only a snapshot gets it,
+// because listing the machine's addresses is slow.
+func noteMachine(ctx context.Context, r *http.Request) metadata.MD {
+	if method, _ := runtime.RPCMethod(ctx); method != pb.Maintenance_Snapshot_FullMethodName {
+		return nil
+	}
+	return metadata.Pairs(machineKey, strconv.FormatBool(netaddr.FromThisMachine(r.RemoteAddr, r.Header.Values)))
+}
+
+// fromThisMachine is netaddr.FromThisMachine for a call.
+func fromThisMachine(ctx context.Context) bool {
+	header := func(name string) []string { return metadata.ValueFromIncomingContext(ctx, strings.ToLower(name)) }
+	remote, throughGateway := grpcserver.CallOf(ctx).Remote()
+	if !throughGateway {
+		return netaddr.FromThisMachine(remote, header)
+	}
+	noted := header(machineKey)
+	return len(noted) > 0 && noted[len(noted)-1] == "true"
 }
 
 // hasKeys reports whether a v2 directory has a key at any depth. Empty directories do not count,

@@ -93,6 +93,8 @@ func (image) Index() uint64  { return 1 }
 func (image) Close() error   { return nil }
 func (image) Outgrown() bool { return false }
 
+func (image) Halves() snapshot.Whole { return snapshot.Whole{} }
+
 func options(t *testing.T) Options {
 	return Options{
 		Dir: filepath.Join(t.TempDir(), "a", "b"), Every: time.Hour, Keep: 2,

@@ -26,6 +26,8 @@ func (m *oneImage) Index() uint64  { return 1 }
 func (m *oneImage) Size() int64    { return 1 }
 func (m *oneImage) Outgrown() bool { return m.outgrown.Load() }
 
+func (m *oneImage) Halves() snapshot.Whole { return snapshot.Whole{} }
+
 func (m *oneImage) WriteTo(w io.Writer) (int64, error) {
 	n, err := w.Write([]byte{0})
 	return int64(n), err

@@ -40,7 +40,7 @@ func Implied(args []string) bool {
 }
 
 // MainImplied is Main for a command line that is Implied. The same script may run v2 commands, so
-// v2's variables can name the server too. The script's author may also expect v2 keys in a snapshot.
+// v2's variables can name the server too.
 func MainImplied() int {
 	args := os.Args[1:]
 	namesServer := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") })
@@ -56,9 +56,6 @@ func MainImplied() int {
 	_ = f.Parse(args) // etcd's client reports a wrong flag
 	useTLSVariablesOfV2(f)
 	dropLoginOfV2(f)
-	if slices.Contains(args, "snapshot") && slices.Contains(args, "save") {
-		fmt.Fprintln(os.Stderr, "Note: a snapshot has no v2 keys. `pando backup` saves the keys of both APIs.")
-	}
 	return Main()
 }
 

@@ -1,5 +1,5 @@
-// Package netaddr knows this machine's addresses, and chooses the one to advertise. Only Read
-// looks at the machine.
+// Package netaddr knows this machine's addresses, and chooses the one to advertise. Only Read and
+// FromThisMachine look at the machine.
 package netaddr
 
 import (

@@ -1,4 +1,4 @@
-package admin
+package netaddr
 
 import (
 	"net"
@@ -13,7 +13,7 @@ func TestOnlyOwnAddressesAreThisMachine(t *testing.T) {
 		want[net.JoinHostPort(a.(*net.IPNet).IP.String(), "1")] = true
 	}
 	for from, want := range want {
-		if fromThisMachine(&http.Request{RemoteAddr: from}) != want {
+		if FromThisMachine(from, http.Header{}.Values) != want {
 			t.Errorf("%q: want %v", from, want)
 		}
 	}

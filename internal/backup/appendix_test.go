@@ -1,0 +1,93 @@
+package backup_test
+
+import (
+	"maps"
+	"os"
+	"strings"
+	"testing"
+
+	"pando/test/harness/clitest"
+	"pando/test/harness/must"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
+)
+
+func TestSnapshotOfAServerWithOnlyV2Keys(t *testing.T) {
+	t.Parallel()
+	s, dir := server.Start(t, server.Options{}), newPath(t)
+	server.Put(t, s.Endpoint, "/a", "1")
+	file := saved(t, s)
+	if out := pando(t, "restore", file, "--data-dir", dir); strings.Contains(out, "warning") {
+		t.Errorf("the restore says %s", out)
+	}
+	restored := server.Start(t, server.Options{Dir: dir})
+	if got := everything(t, connect(t, restored)); got["/a"] != "1" {
+		t.Errorf("the restored server has %q", got)
+	}
+	if _, err := os.Stat(dir + "/member/snap/db"); err == nil {
+		t.Error("the restore has opened the v3 API")
+	}
+}
+
+func TestSnapshotHasBothAPIs(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "share /s", "set /only/v2 1")
+	want, file := fillBoth(t, s), saved(t, s)
+	want.inspectedIn(t, file)
+
+	clitest.Run(t, s, "rm -r /only", "rm --v3 /s/three", "undo /only --yes --from "+file, "undo --v3 /s --yes --from "+file)
+	if got := everything(t, connect(t, s)); got["/only/v2"] != "1" || got["/s/three"] != "3" {
+		t.Errorf("after the undo there are %q", got)
+	}
+
+	// The revision stays, as servedBy checks, and the index jumps. The directory is still shared.
+	dir := newPath(t)
+	must.Output(t, server.Etcdctl(t, "snapshot", "restore", file, "--data-dir", dir))
+	restored := want.servedBy(t, server.Options{Dir: dir})
+	if index := server.Put(t, restored.Endpoint, "/s/four", "4").Node.ModifiedIndex; index < 100_000_000 {
+		t.Errorf("the next index is %d", index)
+	}
+	if got, err := content.Connect(t, restored.Endpoint).Get(t.Context(), "/s/four"); err != nil || len(got.Kvs) != 1 {
+		t.Errorf("a shared key in v3: %v, %v", got, err)
+	}
+
+	whole, err := os.ReadFile(file)
+	must.Succeed(t, err, os.WriteFile(file, whole[:len(whole)-32], 0o600))
+	dir = newPath(t)
+	pando(t, "restore", file, "--data-dir", dir, "--skip-hash-check")
+	want.servedBy(t, server.Options{Dir: dir})
+
+	whole[len(whole)-100] ^= 1
+	must.Succeed(t, os.WriteFile(file, whole, 0o600))
+	refused(t, "does not match", "restore", file, "--data-dir", newPath(t))
+}
+
+// etcd's restore keeps only v3. Pando takes the result over once etcd has served it, but not before.
+func TestEtcdRestoresASnapshotOfBothAPIs(t *testing.T) {
+	need.Long(t)
+	need.Test(t, need.Program("etcd", "etcdctl"))
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	want, file := both{v3: fillBoth(t, s).v3}, saved(t, s)
+	server.RealEtcdctl(t, "3", "snapshot", "status", file)
+	o := server.Options{Dir: newPath(t), Peer: server.FreeAddr(t), Args: []string{"--enable-v2"}}
+	server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", o.Dir,
+		"--initial-cluster", "default=http://"+o.Peer, "--initial-advertise-peer-urls", "http://"+o.Peer)
+	before := server.Checksums(t, o.Dir+"/member")
+	server.Launch(t, o).Exits(t, 1, "pando restore FILE")
+	if !maps.Equal(before, server.Checksums(t, o.Dir+"/member")) {
+		t.Error("the refusal has changed the directory")
+	}
+
+	o.Binary = "etcd"
+	etcd := want.servedBy(t, o)
+	must.Succeed(t, errOf(content.Connect(t, etcd.Endpoint).Put(t.Context(), "later", "1")))
+	want = readBoth(t, etcd)
+	_ = etcd.Stop() // etcd ends by the signal
+	want.inspectedIn(t, o.Dir+"/member/snap/db")
+	o.Binary = ""
+	want.servedBy(t, o)
+}
