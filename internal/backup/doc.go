@@ -8,6 +8,7 @@
 // # Files
 //
 //	restore.go       a backup becomes a member
+//	earlier.go       the refusal to go back behind an earlier restore
 //	stopped.go       the directory of a stopped member becomes a backup
 //	unpack.go        backups that are packed, or come through a pipe
 //	selfmanaged.go   what follows if it is of a cluster made with --init

@@ -149,6 +149,10 @@ func (r *Restore) restore(file string) error {
 	}
 	raised := r.BumpByDefault && !found.lacksV2
 	if raised {
+		s.Publish(found.meta.Index, found.meta.Term)
+		if err := r.checkEarlierRestores(s.View().Index); err != nil {
+			return err
+		}
 		r.Bump = DefaultBump
 	}
 	var v3Users bool
