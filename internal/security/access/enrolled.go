@@ -100,7 +100,7 @@ func (g *Guard) UserOfJSON(r *http.Request) string {
 		r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil {
 		return ""
 	}
-	if origin := r.Header.Get("Origin"); origin != "" && origin != "https://"+r.Host {
+	if FromOtherOrigin(r) {
 		return ""
 	}
 	return g.UserOf(r.TLS.VerifiedChains[0][0])
