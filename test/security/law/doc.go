@@ -27,6 +27,10 @@
 // docs/openapi.yaml, which the tests of package httpapi keep equal to the parsers' tables. The calls
 // of v3 come from the protobuf descriptors.
 //
+// Two more laws use the same clusters. In TestLawOfTheView, a client that sees or changes a key has a row
+// in `pando auth who`, and each row's request succeeds. In TestLawOfTheFile, importing an export with
+// --prune changes nothing.
+//
 //	law_test.go        the course of a run
 //	setup_test.go      the two clusters, and their CAs
 //	model_test.go      the security model, written from docs/reference/security.md
@@ -43,9 +47,11 @@
 //	simple_test.go     plain reads and writes, which test the sender
 //	connection_test.go the clients' connections to a member
 //	exchange_test.go   sending a request, and finding the secrets in its response
+//	view_test.go       the law of the view
+//	file_test.go       the law of the file
 //
 // PANDO_TEST_SEED selects the changes and the requests, but not how they interleave with open streams.
-// PANDO_TEST_LAW_TIME repeats the test with the following seeds for so long:
+// PANDO_TEST_LAW_TIME repeats each test with the following seeds for so long:
 //
-//	PANDO_TEST_LAW_TIME=10m go test -tags long -timeout 20m -v ./test/security/law
+//	PANDO_TEST_LAW_TIME=10m go test -tags long -timeout 40m -v ./test/security/law
 package law

@@ -17,6 +17,7 @@ type judge struct {
 	t    *testing.T
 	seed uint64
 	root *root
+	view *view // nil unless the rows of /v2/access are judged too
 
 	open     []*exchange // whose responses may still show something, oldest first
 	suspects []*exchange // which may have changed a key since state was observed
@@ -66,6 +67,7 @@ func (j *judge) isLawful(x *exchange) bool {
 		}
 		j.lawful[fmt.Sprint("secrets shown by ", [...]any{keys: x.api, self: "/v2/self"}[x.door])]++
 		j.countProof(x, s)
+		j.view.checkSeen(x, s)
 	}
 	return true
 }
@@ -104,6 +106,7 @@ func (j *judge) checkKeys() {
 			return
 		}
 		j.lawful[fmt.Sprint("keys changed in ", e.api)]++
+		j.view.checkChanged(writers, e)
 	}
 }
 
