@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/internal/host/fsys"
+	"pando/raft/recovery"
 	"pando/snapshot"
 	"pando/test/harness/nosync"
 )
@@ -92,10 +93,10 @@ func benchmarkCluster(b *testing.B, f fsys.FS, members int) *Node {
 		cfg := testConfig(b, f, b.TempDir())
 		cfg.Heartbeat, cfg.Election = 100*time.Millisecond, time.Second
 		cfg.Transport = port{wires, id + 1}
-		cfg.Bootstrap = func() (Bootstrap, error) {
-			start := Bootstrap{MemberID: id + 1, ClusterID: 9}
+		cfg.Bootstrap = func() (recovery.Bootstrap, error) {
+			start := recovery.Bootstrap{MemberID: id + 1, ClusterID: 9}
 			for id := range uint64(members) {
-				start.Members = append(start.Members, Member{ID: id + 1, Context: contextOf(AddVoter, id+1)})
+				start.Members = append(start.Members, recovery.Member{ID: id + 1, Context: contextOf(AddVoter, id+1)})
 			}
 			return start, nil
 		}

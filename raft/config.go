@@ -22,7 +22,7 @@ type Config struct {
 	WALDir  string // optional: log files straight in here instead of DataDir/member/wal
 
 	// How a member begins or is rescued: see recovery.Config. All but Bootstrap are optional.
-	Bootstrap       func() (Bootstrap, error)
+	Bootstrap       func() (recovery.Bootstrap, error)
 	ForceNewCluster func(memberID uint64) []byte
 	BeforeForce     func(recovery.Abandoned) error
 	TakeOver        func() (trial StateMachine)
@@ -177,10 +177,6 @@ func replayCost(entries uint64, bytes int64) int64 { return int64(entries)*(4<<1
 // roomForLongLog is how many bytes have to be free for such a log, given the size of the last
 // snapshot. Five snapshots are kept, and they may still be growing.
 func roomForLongLog(size int64) int64 { return 1<<30 + 10*size }
-
-// ErrDataDir is the class of errors before the start that name what is wrong with a data directory
-// and what the operator can do. Nothing in it was changed.
-var ErrDataDir = recovery.ErrDataDir
 
 // Errors of a proposal or read that never entered the log: it may be repeated anywhere.
 var (

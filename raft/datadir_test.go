@@ -13,6 +13,7 @@ import (
 
 	"pando/internal/host/fsys"
 	"pando/internal/host/fsys/fsystest"
+	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/snapshot"
 	"pando/test/harness/nosync"
@@ -67,15 +68,15 @@ func memberDirs(t *testing.T, dir string) (log, snap string) {
 	return log, snap
 }
 
-// refused insists that a start ends with an error of class ErrDataDir that has the words, before anybody hears of it.
+// refused insists that a start ends with an error of class recovery.ErrDataDir that has the words, before anybody hears of it.
 func refused(t *testing.T, cfg Config, words ...string) {
 	t.Helper()
-	cfg.Bootstrap = func() (Bootstrap, error) {
+	cfg.Bootstrap = func() (recovery.Bootstrap, error) {
 		t.Error("a new member is about to begin")
-		return Bootstrap{}, errors.New("never")
+		return recovery.Bootstrap{}, errors.New("never")
 	}
 	n, err := Start(cfg, &list{})
-	if !errors.Is(err, ErrDataDir) {
+	if !errors.Is(err, recovery.ErrDataDir) {
 		t.Fatalf("got node %v and error %v", n, err)
 	}
 	for _, w := range words {
@@ -242,7 +243,7 @@ func TestBeginningAgainAsksTheFlagsFirst(t *testing.T) {
 	cfg := testConfig(t, fsys.OS, dir)
 	cutOff(t, cfg)
 	errFlags := errors.New("flags that are refused")
-	cfg.Bootstrap = func() (Bootstrap, error) { return Bootstrap{}, errFlags }
+	cfg.Bootstrap = func() (recovery.Bootstrap, error) { return recovery.Bootstrap{}, errFlags }
 	if _, err := Start(cfg, &list{}); !errors.Is(err, errFlags) {
 		t.Errorf("got %v", err)
 	}

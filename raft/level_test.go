@@ -15,6 +15,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+	"pando/raft/recovery"
 )
 
 // mixed are three members of which the third has not said that it is Pando.
@@ -283,7 +284,7 @@ func (s sentByJoiner) Send(ms []*raftpb.Message) {
 func TestAMemberThatJoinsTellsTheLeaderOfAHigherTerm(t *testing.T) {
 	cfg, out := testConfig(t, fsys.OS, t.TempDir()), make(sentByJoiner, 100)
 	cfg.Transport = out
-	cfg.Bootstrap = func() (Bootstrap, error) { return Bootstrap{MemberID: 7, ClusterID: 2}, nil }
+	cfg.Bootstrap = func() (recovery.Bootstrap, error) { return recovery.Bootstrap{MemberID: 7, ClusterID: 2}, nil }
 	r := launch(t, cfg)
 	get := func(typ raftpb.MessageType, from, term uint64, want raftpb.MessageType) {
 		t.Helper()

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/host/fsys"
+	"pando/raft/recovery"
 )
 
 // network carries messages between nodes of one process. Links keep their order,
@@ -168,10 +169,10 @@ func (c *cluster) startWith(id uint64, members []uint64) {
 	if c.tune != nil {
 		c.tune(id, &cfg)
 	}
-	cfg.Bootstrap = func() (Bootstrap, error) {
-		b := Bootstrap{MemberID: id, ClusterID: 9}
+	cfg.Bootstrap = func() (recovery.Bootstrap, error) {
+		b := recovery.Bootstrap{MemberID: id, ClusterID: 9}
 		for _, m := range members {
-			b.Members = append(b.Members, Member{ID: m, Context: fmt.Appendf(nil, `{"id":%d}`, m)})
+			b.Members = append(b.Members, recovery.Member{ID: m, Context: fmt.Appendf(nil, `{"id":%d}`, m)})
 		}
 		return b, nil
 	}

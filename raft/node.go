@@ -75,7 +75,7 @@ type Node struct {
 }
 
 // Start opens or creates the data directory, restores the newest snapshot into
-// sm, and starts the goroutines. Errors of class ErrDataDir, wal.ErrDamaged and
+// sm, and starts the goroutines. Errors of class recovery.ErrDataDir, wal.ErrDamaged and
 // fsys.ErrLocked mean that the directory was refused as it is.
 func Start(cfg Config, sm StateMachine) (*Node, error) {
 	n, err := newNode(cfg, sm)

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host/fsys"
+	"pando/raft/recovery"
 )
 
 const patience = 20 * time.Second // how long a test waits for what must happen
@@ -28,8 +29,8 @@ type rig struct {
 func testConfig(t testing.TB, f fsys.FS, dir string) Config {
 	return Config{
 		FS: f, DataDir: dir,
-		Bootstrap: func() (Bootstrap, error) {
-			return Bootstrap{MemberID: 1, ClusterID: 2, Members: []Member{{ID: 1, Context: []byte(`{"id":1}`)}}}, nil
+		Bootstrap: func() (recovery.Bootstrap, error) {
+			return recovery.Bootstrap{MemberID: 1, ClusterID: 2, Members: []recovery.Member{{ID: 1, Context: []byte(`{"id":1}`)}}}, nil
 		},
 		Heartbeat: 10 * time.Millisecond, Election: 100 * time.Millisecond,
 		MaxSnapshots: 5, MaxWALs: 5,
@@ -229,7 +230,7 @@ func TestMissingLogIsRefused(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "member", "wal")); err != nil {
 		t.Fatal(err)
 	}
-	if n, err := Start(cfg, &list{}); !errors.Is(err, ErrDataDir) {
+	if n, err := Start(cfg, &list{}); !errors.Is(err, recovery.ErrDataDir) {
 		t.Errorf("got node %v and error %v", n, err)
 	}
 }
@@ -274,8 +275,8 @@ func TestCloseAnswersEverybody(t *testing.T) {
 // linearizable read.
 func TestMemberWithoutQuorum(t *testing.T) {
 	cfg := testConfig(t, fsys.OS, t.TempDir())
-	cfg.Bootstrap = func() (Bootstrap, error) {
-		return Bootstrap{MemberID: 1, ClusterID: 2, Members: []Member{{ID: 1}, {ID: 2}, {ID: 3}}}, nil
+	cfg.Bootstrap = func() (recovery.Bootstrap, error) {
+		return recovery.Bootstrap{MemberID: 1, ClusterID: 2, Members: []recovery.Member{{ID: 1}, {ID: 2}, {ID: 3}}}, nil
 	}
 	r := launch(t, cfg)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*cfg.Election)

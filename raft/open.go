@@ -11,12 +11,6 @@ import (
 	"pando/raft/recovery"
 )
 
-// How a member begins is said in the terms of package recovery.
-type (
-	Bootstrap = recovery.Bootstrap
-	Member    = recovery.Member
-)
-
 // opened is what a node begins with: a member as it is on disk, and its log in memory.
 type opened struct {
 	*recovery.Opened
@@ -76,7 +70,7 @@ func (o *opened) restored(cfg Config) error {
 		return err
 	}
 	if err := cfg.Restored(o.Snapshot.Meta.Index, last); err != nil {
-		return fmt.Errorf("%w: %w", ErrDataDir, err)
+		return fmt.Errorf("%w: %w", recovery.ErrDataDir, err)
 	}
 	return nil
 }

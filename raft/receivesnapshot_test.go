@@ -21,6 +21,7 @@ import (
 
 	"pando/internal/host/fsys"
 	"pando/internal/host/fsys/fsystest"
+	"pando/raft/recovery"
 	"pando/snapshot"
 	"pando/test/harness/nosync"
 	"pando/test/harness/seeds"
@@ -31,8 +32,8 @@ func followerConfig(t *testing.T, f fsys.FS, dir string) Config {
 	cfg := testConfig(t, f, dir)
 	cfg.Election = time.Hour // it never campaigns
 	cfg.segmentSize = 64 << 10
-	cfg.Bootstrap = func() (Bootstrap, error) {
-		return Bootstrap{MemberID: 2, ClusterID: 9, Members: []Member{{ID: 1}, {ID: 2}, {ID: 3}}}, nil
+	cfg.Bootstrap = func() (recovery.Bootstrap, error) {
+		return recovery.Bootstrap{MemberID: 2, ClusterID: 9, Members: []recovery.Member{{ID: 1}, {ID: 2}, {ID: 3}}}, nil
 	}
 	return cfg
 }
@@ -124,7 +125,7 @@ func TestInstalledSnapshotIsDurable(t *testing.T) {
 // etcd 2.3 may send a new member a snapshot that is older than the entry which adds that member.
 func TestSnapshotFromBeforeTheAddition(t *testing.T) {
 	cfg := followerConfig(t, fsys.OS, t.TempDir())
-	cfg.Bootstrap = func() (Bootstrap, error) { return Bootstrap{MemberID: 2, ClusterID: 9}, nil }
+	cfg.Bootstrap = func() (recovery.Bootstrap, error) { return recovery.Bootstrap{MemberID: 2, ClusterID: 9}, nil }
 	r := launch(t, cfg)
 	m, file := encoded(t, snapshot.Meta{Index: 1000, Term: 5, Voters: []uint64{1, 3}}, image{"a"})
 	must(t, r.node.ReceiveSnapshot(t.Context(), m, bytes.NewReader(file)))

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/internal/host/fsys/fsystest"
+	"pando/raft/recovery"
 	"pando/raft/voters"
 )
 
@@ -78,13 +79,13 @@ func (m *simMember) simConfig() Config {
 		Logger:      m.s.trace.logger(m),
 		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned, logMemory: p.logMemory,
 		largeAppend: p.largeAppend,
-		Bootstrap: func() (Bootstrap, error) {
+		Bootstrap: func() (recovery.Bootstrap, error) {
 			if m.wiped && m.s.repairs != nil {
-				return Bootstrap{}, errEmptied
+				return recovery.Bootstrap{}, errEmptied
 			}
-			b := Bootstrap{MemberID: m.id, ClusterID: 9}
+			b := recovery.Bootstrap{MemberID: m.id, ClusterID: 9}
 			for _, id := range m.boot {
-				b.Members = append(b.Members, Member{ID: id, Context: contextOf(AddVoter, id)})
+				b.Members = append(b.Members, recovery.Member{ID: id, Context: contextOf(AddVoter, id)})
 			}
 			return b, nil
 		},

@@ -20,6 +20,7 @@ import (
 	"pando/internal/host/fsys"
 	"pando/internal/host/fsys/fsystest"
 	"pando/internal/network/peer"
+	"pando/raft/recovery"
 	"pando/raft/wal"
 )
 
@@ -180,7 +181,7 @@ func (r *repairs) notePromises(m *simMember, msg *raftpb.Message) {
 // takes reports whether a member has ended for damage, and lets it ask for a repair.
 func (r *repairs) takes(m *simMember, err error) bool {
 	cured := func(class error) bool { return errors.Is(err, class) }
-	if r == nil || !m.wiped || !slices.ContainsFunc([]error{wal.ErrDamaged, ErrDataDir, ErrLogTooShort, errEmptied}, cured) {
+	if r == nil || !m.wiped || !slices.ContainsFunc([]error{wal.ErrDamaged, recovery.ErrDataDir, ErrLogTooShort, errEmptied}, cured) {
 		return false
 	}
 	m.left = true

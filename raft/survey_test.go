@@ -10,6 +10,7 @@ import (
 
 	"pando/internal/host/fsys"
 	"pando/internal/host/fsys/fsystest"
+	"pando/raft/recovery"
 )
 
 // move moves a directory, whose new parent need not be there.
@@ -131,8 +132,8 @@ func TestCopyOfDataAndLog(t *testing.T) {
 // The logs of two members are not exchanged, nor served beside the other's snapshots.
 func TestLogOfAnotherMember(t *testing.T) {
 	one, two := testConfig(t, fsys.OS, t.TempDir()), testConfig(t, fsys.OS, t.TempDir())
-	two.Bootstrap = func() (Bootstrap, error) {
-		return Bootstrap{MemberID: 3, ClusterID: 2, Members: []Member{{ID: 3, Context: []byte(`{"id":3}`)}}}, nil
+	two.Bootstrap = func() (recovery.Bootstrap, error) {
+		return recovery.Bootstrap{MemberID: 3, ClusterID: 2, Members: []recovery.Member{{ID: 3, Context: []byte(`{"id":3}`)}}}, nil
 	}
 	logs := t.TempDir()
 	one.WALDir, two.WALDir = filepath.Join(logs, "one"), filepath.Join(logs, "two")
@@ -155,8 +156,8 @@ func TestLogBesideSnapshotsOfAnotherMember(t *testing.T) {
 	waitForFiles(t, filepath.Join(cfg.DataDir, "member", "snap", "*.snap"))
 	r.close()
 	other := testConfig(t, fsys.OS, t.TempDir())
-	other.Bootstrap = func() (Bootstrap, error) {
-		return Bootstrap{MemberID: 5, ClusterID: 6, Members: []Member{{ID: 5, Context: []byte(`{"id":5}`)}}}, nil
+	other.Bootstrap = func() (recovery.Bootstrap, error) {
+		return recovery.Bootstrap{MemberID: 5, ClusterID: 6, Members: []recovery.Member{{ID: 5, Context: []byte(`{"id":5}`)}}}, nil
 	}
 	r = launch(t, other).ready()
 	r.write("other", 50)

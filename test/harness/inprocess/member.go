@@ -21,6 +21,7 @@ import (
 	"pando/internal/v3db"
 	"pando/internal/wait"
 	"pando/raft"
+	"pando/raft/recovery"
 	"pando/store"
 	"pando/store/compat"
 	"pando/test/harness/server"
@@ -47,7 +48,7 @@ func URLs(id uint64) []string { return []string{fmt.Sprintf("https://m%d.invalid
 // Start returns a lone leader that has neither opened nor written anything. args are Pando's flags.
 func Start(t testing.TB, args ...string) *Member {
 	t.Helper()
-	founders := []raft.Member{{ID: First, Context: config.MemberContext(First, "", URLs(First))}}
+	founders := []recovery.Member{{ID: First, Context: config.MemberContext(First, "", URLs(First))}}
 	m := start(t, new(sync.Map), First, founders, args)
 	server.Eventually(t, "a leader", func() error { return m.ReadBarrier(t.Context()) })
 	return m
@@ -64,7 +65,7 @@ func Serving(t testing.TB, args ...string) *Member {
 	return m
 }
 
-func start(t testing.TB, all *sync.Map, id uint64, founders []raft.Member, args []string) *Member {
+func start(t testing.TB, all *sync.Map, id uint64, founders []recovery.Member, args []string) *Member {
 	t.Helper()
 	cfg, err := config.Parse(append([]string{
 		"--name", fmt.Sprint("m", id), "--data-dir", t.TempDir(), "--heartbeat-interval", "10",
@@ -81,8 +82,8 @@ func start(t testing.TB, all *sync.Map, id uint64, founders []raft.Member, args 
 	out := make(outbox, 1024)
 	Must(t, m.Start(machine.Options{V3: v3db.Options{Logger: log}}, raft.Config{
 		Transport: out, Roster: roster{m.Member}, Logger: log,
-		Bootstrap: func() (raft.Bootstrap, error) {
-			return raft.Bootstrap{MemberID: id, ClusterID: ClusterID, Members: founders}, nil
+		Bootstrap: func() (recovery.Bootstrap, error) {
+			return recovery.Bootstrap{MemberID: id, ClusterID: ClusterID, Members: founders}, nil
 		},
 	}))
 	m.Close = sync.OnceValue(func() error {

@@ -21,7 +21,6 @@ import (
 	"pando/internal/host/datadir"
 	"pando/internal/network/peer"
 	"pando/internal/security/ca"
-	"pando/raft"
 	"pando/raft/recovery"
 )
 
@@ -36,7 +35,7 @@ func (s *Start) checkBucket(ctx context.Context, late func(context.Context) bool
 
 // unlessBackedUp is checkBucket for etcd's flags. A late member needs no bucket. If its cluster was
 // restored, it takes the IDs from there.
-func (s *Start) unlessBackedUp(ctx context.Context, n Network, cfg *config.Config, boot raft.Bootstrap) (raft.Bootstrap, error) {
+func (s *Start) unlessBackedUp(ctx context.Context, n Network, cfg *config.Config, boot recovery.Bootstrap) (recovery.Bootstrap, error) {
 	restored := false
 	err := s.checkBucket(ctx, func(ctx context.Context) bool {
 		running := withData(ctx, n.Peers, slices.Concat(othersURLs(cfg)...))

@@ -8,7 +8,7 @@ import (
 
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
-	"pando/raft"
+	"pando/raft/recovery"
 )
 
 // enrollment is where a self-managed member gets its CA.
@@ -36,7 +36,7 @@ func (s *Start) enroll(ctx context.Context, o enroll.Setup) (err error) {
 	how, err := d.enrollment()
 	if how == found && !d.hasBackup {
 		neverLate := func(context.Context) bool { return false }
-		err = cmp.Or(s.checkBucket(ctx, neverLate), err, s.mayFound(raft.Bootstrap{}, "")) // before a CA is made
+		err = cmp.Or(s.checkBucket(ctx, neverLate), err, s.mayFound(recovery.Bootstrap{}, "")) // before a CA is made
 	}
 	if err := cmp.Or(s.CheckMounts(), err); err != nil {
 		return err

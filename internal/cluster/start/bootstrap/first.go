@@ -12,6 +12,7 @@ import (
 	"pando/internal/cluster/start/discovery"
 	"pando/internal/network/peer"
 	"pando/raft"
+	"pando/raft/recovery"
 )
 
 // Network is how a member without a log finds its cluster.
@@ -21,7 +22,7 @@ type Network struct {
 }
 
 // First finds the IDs for a log that has no entry. It is raft.Config.Bootstrap.
-func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err error) {
+func (s *Start) First(ctx context.Context, n Network) (boot recovery.Bootstrap, err error) {
 	s.Empty = true
 	if d := s.look(); s.Config.SelfManaged() || d.successor {
 		boot, err = s.byPlace(d)
@@ -29,7 +30,7 @@ func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err 
 		boot, err = s.byEtcdFlags(ctx, n)
 	}
 	if err := cmp.Or(ctx.Err(), s.CheckMounts(), err); err != nil {
-		return raft.Bootstrap{}, err
+		return recovery.Bootstrap{}, err
 	}
 	s.founds = len(boot.Members) > 0
 	if s.founds {
@@ -41,12 +42,12 @@ func (s *Start) First(ctx context.Context, n Network) (boot raft.Bootstrap, err 
 }
 
 // byPlace takes the IDs from a repair or a join. Without either, --init makes random ones.
-func (s *Start) byPlace(d directory) (raft.Bootstrap, error) {
+func (s *Start) byPlace(d directory) (recovery.Bootstrap, error) {
 	if err := cmp.Or(d.checkEmpty(), d.checkLostLog()); err != nil {
-		return raft.Bootstrap{}, err
+		return recovery.Bootstrap{}, err
 	}
 	if place := s.place(); d.successor || d.Admitted {
-		return raft.Bootstrap{MemberID: place.New, ClusterID: place.Cluster}, nil
+		return recovery.Bootstrap{MemberID: place.New, ClusterID: place.Cluster}, nil
 	}
 	boot := newCluster(s.Config, rand.Text())
 	return boot, s.mayFound(boot, "")
@@ -67,7 +68,7 @@ func (d directory) checkLostLog() error {
 
 // byEtcdFlags takes the silence of the other members for consent to a new cluster, as etcd's scripts
 // expect. Package founding protects the data of a silent member.
-func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot raft.Bootstrap, err error) {
+func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot recovery.Bootstrap, err error) {
 	cfg, err := s.initialCluster(ctx)
 	if err != nil {
 		return boot, err
@@ -114,7 +115,7 @@ func hasBegun(r peer.Reply) bool {
 
 // earlierLife looks in the peers' lists for a member that is about to bootstrap a cluster. ran is the
 // ID under which it has run. addedAgain says that its cluster waits for it under a new ID.
-func earlierLife(self raft.Bootstrap, urls []string, replies []peer.Reply) (ran uint64, addedAgain bool) {
+func earlierLife(self recovery.Bootstrap, urls []string, replies []peer.Reply) (ran uint64, addedAgain bool) {
 	for _, r := range replies {
 		for _, m := range r.Members {
 			sameURLs := r.Cluster == self.ClusterID && m.IsAt(urls)
@@ -156,8 +157,8 @@ func (s *Start) initialCluster(ctx context.Context) (*config.Config, error) {
 }
 
 // newCluster makes the IDs and the initial members out of the flags.
-func newCluster(cfg *config.Config, token string) raft.Bootstrap {
-	var b raft.Bootstrap
+func newCluster(cfg *config.Config, token string) recovery.Bootstrap {
+	var b recovery.Bootstrap
 	var ids []uint64
 	for _, m := range cfg.InitialCluster {
 		id := config.MemberID(m.PeerURLs, token)
@@ -165,7 +166,7 @@ func newCluster(cfg *config.Config, token string) raft.Bootstrap {
 			b.MemberID = id
 		}
 		ids = append(ids, id)
-		b.Members = append(b.Members, raft.Member{ID: id, Context: config.MemberContext(id, m.Name, m.PeerURLs)})
+		b.Members = append(b.Members, recovery.Member{ID: id, Context: config.MemberContext(id, m.Name, m.PeerURLs)})
 	}
 	b.ClusterID = config.ClusterID(ids)
 	return b

@@ -11,7 +11,7 @@ import (
 	"pando/internal/backup/autobackup"
 	"pando/internal/host/datadir"
 	"pando/internal/network/peer"
-	"pando/raft"
+	"pando/raft/recovery"
 	"pando/raft/wal"
 )
 
@@ -92,7 +92,7 @@ func (s *Start) founder(alone bool) founder {
 }
 
 // mayFound returns nil if the member may write the first log of a cluster. rival is that of signs.
-func (s *Start) mayFound(boot raft.Bootstrap, rival string) error {
+func (s *Start) mayFound(boot recovery.Bootstrap, rival string) error {
 	seen := signs{ownData: s.ownData(boot.MemberID), rival: rival, ownBackup: s.ownBackup()}
 	err := seen.refusal(s.founder(len(boot.Members) == 1))
 	if errors.Is(err, ErrAwaitPeers) { // MayServeAlone holds the member back

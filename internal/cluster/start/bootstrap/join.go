@@ -12,7 +12,7 @@ import (
 	"pando/config"
 	"pando/internal/cluster/etcd3"
 	"pando/internal/network/peer"
-	"pando/raft"
+	"pando/raft/recovery"
 	"pando/store"
 )
 
@@ -32,10 +32,10 @@ func othersURLs(cfg *config.Config) (urls [][]string) {
 }
 
 // joinExisting finds the IDs for --initial-cluster-state existing.
-func (s *Start) joinExisting(ctx context.Context, n Network, cfg *config.Config) (raft.Bootstrap, error) {
+func (s *Start) joinExisting(ctx context.Context, n Network, cfg *config.Config) (recovery.Bootstrap, error) {
 	l, err := findCluster(ctx, n.Peers, cfg)
 	if err := cmp.Or(err, l.check(s.noRepair)); err != nil {
-		return raft.Bootstrap{}, err
+		return recovery.Bootstrap{}, err
 	}
 	if l.differs != nil {
 		s.log.Info("--initial-cluster is out of date: taking the list of members from the cluster")
@@ -43,7 +43,7 @@ func (s *Start) joinExisting(ctx context.Context, n Network, cfg *config.Config)
 	others := slices.DeleteFunc(l.Members, func(m peer.Member) bool { return m.ID == l.self.ID })
 	s.Joined = storeMembers(others)
 	err = n.Etcd3.Survey(ctx, etcd3.Arrival{Cluster: l.Cluster, Others: s.Joined, Joins: true})
-	return raft.Bootstrap{MemberID: l.self.ID, ClusterID: l.Cluster}, err
+	return recovery.Bootstrap{MemberID: l.self.ID, ClusterID: l.Cluster}, err
 }
 
 // listing is how a cluster lists a member that is about to join it.

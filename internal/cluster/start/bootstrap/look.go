@@ -14,7 +14,7 @@ import (
 	"pando/internal/cluster/integrity/repair"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/datadir"
-	"pando/raft"
+	"pando/raft/recovery"
 )
 
 // owner says whether a data directory is a member's or a proxy's, by the names in it. It returns
@@ -22,7 +22,7 @@ import (
 func owner(dir string, log *zap.Logger) (datadir.Kind, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) { // which opening it explains
-		return 0, fmt.Errorf("%w: %w", raft.ErrDataDir, err)
+		return 0, fmt.Errorf("%w: %w", recovery.ErrDataDir, err)
 	}
 	names := map[datadir.Kind][]string{}
 	for _, e := range entries {
@@ -37,7 +37,7 @@ func owner(dir string, log *zap.Logger) (datadir.Kind, error) {
 	switch {
 	case member && proxy:
 		return 0, fmt.Errorf("%w: invalid datadir. Both member and proxy directories exist in %s: "+
-			"move away the one that is not to be started", raft.ErrDataDir, dir)
+			"move away the one that is not to be started", recovery.ErrDataDir, dir)
 	case proxy:
 		return datadir.ProxyData, nil
 	case member:

@@ -20,6 +20,7 @@ import (
 	"pando/internal/member/verdict"
 	"pando/internal/network/peer"
 	"pando/raft"
+	"pando/raft/recovery"
 	"pando/test/harness/need"
 )
 
@@ -103,7 +104,7 @@ func TestEarlierLife(t *testing.T) {
 		"added again":       {peer.Member{ID: 7, PeerURLs: urls}, 0, true},
 	} {
 		replies := []peer.Reply{{Members: []peer.Member{c.listed}}}
-		ran, added := earlierLife(raft.Bootstrap{MemberID: 1}, urls, replies)
+		ran, added := earlierLife(recovery.Bootstrap{MemberID: 1}, urls, replies)
 		if ran != c.ran || added != c.added {
 			t.Errorf("%s: got %d and %t", name, ran, added)
 		}

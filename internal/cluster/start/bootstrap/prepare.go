@@ -113,7 +113,7 @@ func (s *Start) logResume(who string) {
 // Hooks returns the engine's hooks for opening the log. tree is the state that it restores.
 func (s *Start) Hooks(n Network, tree *store.Store) raft.Config {
 	hooks := raft.Config{
-		Bootstrap:      func() (raft.Bootstrap, error) { return s.First(s.life, n) },
+		Bootstrap:      func() (recovery.Bootstrap, error) { return s.First(s.life, n) },
 		Hidden:         func(member uint64) bool { return s.ReturnedDisk(member) != nil },
 		BeforeTakeOver: func(database string) error { return s.beforeTakeOver(s.life, n, database) },
 		BeforeForce: func(c recovery.Abandoned) error {

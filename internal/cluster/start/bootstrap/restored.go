@@ -13,7 +13,7 @@ import (
 	"pando/internal/backup"
 	"pando/internal/host/datadir"
 	"pando/internal/logging"
-	"pando/raft"
+	"pando/raft/recovery"
 )
 
 // becomeRestored makes a member of a backup that `pando restore` has left in the data directory, with the members that the
@@ -38,7 +38,7 @@ func (s *Start) becomeRestored(ctx context.Context) error {
 			r.Token = "" // a member that was added later has none, and the raised index already changes the IDs
 		}
 		if err := r.Run(); err != nil {
-			return errors.Join(raft.ErrDataDir, err)
+			return errors.Join(recovery.ErrDataDir, err)
 		}
 		s.owner = datadir.MemberData
 		s.log.Info("restored from a backup", zap.String("file", file), logging.MarkKeep)
@@ -56,7 +56,7 @@ func checkBackup(cfg *config.Config) error {
 	case cfg.JoinExisting || cfg.Discovery.URL+cfg.Discovery.SRV != "":
 		return fmt.Errorf("%v: %s waits to become a new cluster, whose members --initial-cluster has to "+
 			"name: move it away to join another one",
-			raft.ErrDataDir, filepath.Join(cfg.DataDir, datadir.PendingBackup))
+			recovery.ErrDataDir, filepath.Join(cfg.DataDir, datadir.PendingBackup))
 	}
 	return nil
 }

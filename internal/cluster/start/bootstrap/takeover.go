@@ -15,7 +15,7 @@ import (
 	"pando/internal/cluster/etcd3"
 	"pando/internal/host/datadir"
 	"pando/internal/v3db"
-	"pando/raft"
+	"pando/raft/recovery"
 	"pando/raft/wal"
 	"pando/store"
 )
@@ -77,7 +77,7 @@ func refuseV2InV3(cfg *config.Config) error {
 	}
 	return fmt.Errorf("%w: etcd has kept its v2 keys as v3 keys here (--experimental-enable-v2v3=%s), and pando does not serve "+
 		"them in v2. While etcd runs, save them with `pando --no-sync export`; then start pando without that setting, and `pando import` them",
-		raft.ErrDataDir, prefix)
+		recovery.ErrDataDir, prefix)
 }
 
 // WasTakenOver reports whether a Pando has put a directory of etcd 3 aside here.
