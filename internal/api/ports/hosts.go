@@ -3,19 +3,19 @@ package ports
 import (
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"pando/config"
+	"pando/internal/cluster/porttls"
 	"pando/internal/network/netaddr"
 )
 
 // Hosts are the names and addresses under which a member may be reached.
 func Hosts(cfg *config.Config) []string {
 	listen := slices.Concat(cfg.ListenPeer, cfg.ListenClient, cfg.ListenMetrics)
-	hosts := slices.Concat(cfg.PeerTLS.Hosts, namesOf(cfg.ClientTLS, listen))
+	hosts := slices.Concat(cfg.PeerTLS.Hosts, porttls.Names(cfg.ClientTLS, listen))
 	if slices.ContainsFunc(listen, func(l config.Listen) bool { return isEverywhere(l.Address) }) {
 		hosts = append(hosts, interfaceAddresses()...)
 	}
@@ -34,20 +34,6 @@ func interfaceAddresses() (all []string) {
 		all = append(all, a.Host())
 	}
 	return all
-}
-
-// namesOf are the names under which a port can be reached, as far as the flags tell.
-func namesOf(t config.TLS, listen []config.Listen) []string {
-	names := append([]string{"localhost", "127.0.0.1", "::1"}, t.Hosts...)
-	for _, l := range listen {
-		if host, _, err := net.SplitHostPort(l.Address); err == nil {
-			names = append(names, host)
-		}
-	}
-	if name, err := os.Hostname(); err == nil {
-		names = append(names, name)
-	}
-	return names
 }
 
 // ClientURLs are the URLs at which HTTP is served to clients, as they are bound.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"pando/config"
+	"pando/internal/cluster/porttls"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/host/datadir"
 	"pando/internal/network/tlsconfig"
@@ -19,7 +20,7 @@ import (
 func OwnClient(cfg *config.Config, at config.Listen) (*http.Client, error) {
 	t := cfg.ClientTLS
 	if t.MadeUp > 0 {
-		dir := selfSignedDir(cfg, "client")
+		dir := porttls.SelfSignedDir(cfg, "client")
 		t.CertFile, t.KeyFile = filepath.Join(dir, datadir.SelfSignedCert), filepath.Join(dir, datadir.SelfSignedKey)
 	}
 	if dir := enroll.DirOf(cfg.DataDir); cfg.SelfManaged() { // whose server certificate is no client's

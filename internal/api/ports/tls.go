@@ -6,20 +6,17 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"path/filepath"
 	"time"
 
 	"go.uber.org/zap"
 
 	"pando/config"
-	"pando/internal/cluster/start/enroll"
+	"pando/internal/cluster/porttls"
 	"pando/internal/host"
-	"pando/internal/host/datadir"
 	"pando/internal/host/fsys"
 	"pando/internal/monitoring/metrics"
 	"pando/internal/network/endpoint"
 	"pando/internal/network/tlsconfig"
-	"pando/internal/security/ca"
 )
 
 // Restrictions know which rules for certificates a member has inherited from etcd 3.
@@ -52,50 +49,16 @@ func (p *Ports) Unguarded() (client, peer bool) {
 }
 
 func (p *Ports) loadCertificates(kind Kind) (err error) {
-	cfg := p.cfg
-	client := p.tlsOptions("client", cfg.ClientTLS, cfg.ListenClient)
-	peer := p.tlsOptions("peer", cfg.PeerTLS, cfg.ListenPeer)
-	if cfg.SelfManaged() {
-		useOwnCertificates(&client, &peer, enroll.DirOf(cfg.DataDir))
-	}
+	client, peer := porttls.Options(p.cfg, p.log)
 	if kind == Member {
 		p.askMember(&client, &peer)
 	}
-	if p.peers.certs, err = tlsconfig.Load(peer); err == nil {
-		p.clients.certs, err = tlsconfig.Load(client)
-	}
+	p.clients.certs, p.peers.certs, err = porttls.Load(client, peer)
 	p.metrics.certs, p.presented.Revoked = p.clients.certs, p.revoked
 	if errors.Is(err, tlsconfig.ErrMakeUp) {
-		err = fsys.Advise(host.FS(), err, cfg.DataDir)
+		err = fsys.Advise(host.FS(), err, p.cfg.DataDir)
 	}
 	return err
-}
-
-func (p *Ports) tlsOptions(port string, t config.TLS, listen []config.Listen) tlsconfig.Options {
-	o := tlsconfig.Options{
-		Port: port, CertFile: t.CertFile, KeyFile: t.KeyFile, TrustedCAFile: t.TrustedCAFile, CAFile: t.CAFile,
-		ClientCertAuth: t.DemandsCertificates(), ClientCertFile: t.ClientCertFile, ClientKeyFile: t.ClientKeyFile,
-		CRLFile: t.CRLFile, AllowedCNs: t.AllowedCNs, AllowedHostnames: t.AllowedHostnames,
-		MinVersion: t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites, Hosts: t.Hosts, Logger: p.log,
-	}
-	if t.MadeUp > 0 {
-		o.MadeUp = &tlsconfig.MadeUp{Dir: selfSignedDir(p.cfg, port), Hosts: namesOf(t, listen), Years: t.MadeUp}
-	}
-	return o
-}
-
-// useOwnCertificates points the ports of a self-managed member to its files.
-func useOwnCertificates(client, peer *tlsconfig.Options, dir ca.Dir) {
-	client.CertFile, client.KeyFile = dir.CertFile(ca.ServerPair), dir.KeyFile(ca.ServerPair)
-	peer.CertFile, peer.KeyFile = dir.CertFile(ca.MemberPair), dir.KeyFile(ca.MemberPair)
-	client.TrustedCAFile, peer.TrustedCAFile = dir.CertFile(ca.CAPair), dir.CertFile(ca.CAPair)
-	peer.Accept, peer.Anonymous = enroll.AcceptPeer, enroll.Protocol
-	client.Hint = "a client needs the CA's certificate and one of its own, and its clock has to be right: " +
-		"`pando env` names root's, and `pando cert` makes others"
-	peer.Hint = "only members with this cluster's CA belong on this port. Compare the clocks of both machines first: " +
-		"a wrong one makes certificates invalid. If they agree and this goes on, there are two clusters: one machine " +
-		"has lost its data and begun a new cluster with --init, or was left out of a restore. Find out which has your keys; " +
-		"move the other's directory aside, and start it with --join"
 }
 
 // askMember has handshakes ask the member's state where the flags leave a question open.
@@ -138,17 +101,4 @@ func EarlyPeerClient(cfg *config.Config, dialTimeout time.Duration) (*http.Clien
 		return nil, err
 	}
 	return p.PeerClient(dialTimeout), nil
-}
-
-// TryCertificates loads the certificates as a start does, but creates no self-signed certificate. It
-// returns those of the peer port even if the client port fails.
-func TryCertificates(cfg config.Config, log *zap.Logger) (peers *tlsconfig.Source, err error) {
-	cfg.ClientTLS.MadeUp, cfg.PeerTLS.MadeUp = 0, 0
-	p := &Ports{cfg: &cfg, log: log}
-	err = p.loadCertificates(Waiting)
-	return p.peers.certs, err
-}
-
-func selfSignedDir(cfg *config.Config, port string) string {
-	return filepath.Join(cfg.DataDir, datadir.SelfSigned, port)
 }

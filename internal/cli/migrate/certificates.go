@@ -11,8 +11,8 @@ import (
 	"github.com/coreos/go-semver/semver"
 	"go.uber.org/zap"
 
-	"pando/internal/api/ports"
 	"pando/internal/cluster/etcd3"
+	"pando/internal/cluster/porttls"
 	"pando/internal/network/tlsconfig"
 	"pando/internal/security/access"
 )
@@ -25,7 +25,7 @@ var errOtherCA = errors.New("its CA is not among this member's trusted CAs")
 // CheckCertificates loads the certificates of f.Config as a start does, and logs the same warnings.
 // In a cluster, it also verifies the peer certificate as a member with the same settings would.
 func (f *Facts) CheckCertificates(log *zap.Logger) {
-	peers, err := ports.TryCertificates(*f.Config, log)
+	peers, err := porttls.Try(*f.Config, log)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission): // this may be another machine
 		f.Unchecked = append(f.Unchecked, "the certificates: "+err.Error())
