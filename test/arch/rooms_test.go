@@ -20,7 +20,7 @@ var rooms = map[string]map[string][]string{
 		"clientcmd": commandImports("keycmd", "treecmd", "admincmd", "backupcmd", "localcmd", "bench", "etcdctl3", "undo"),
 
 		"keycmd":    commandImports("job", "v3file"),
-		"treecmd":   commandImports("backupcmd", "keyfile", "spill", "undo", "v3file"),
+		"treecmd":   commandImports("backupcmd", "keyfile", "replica", "spill", "undo", "v3file"),
 		"admincmd":  commandImports("keyfile", "migrate", "survey", "undo"),
 		"backupcmd": commandImports("undo"),
 		"localcmd":  commandImports("bench"),
@@ -34,6 +34,7 @@ var rooms = map[string]map[string][]string{
 		"keyfile":  {"spill"},
 		"keyspace": {"spill", "v3conn"},
 		"migrate":  {"keyspace", "v3conn"},
+		"replica":  {"keyspace", "v3conn"},
 		"survey":   {"v3conn"},
 		"undo":     {"keyspace"},
 		"v3file":   {"keyfile", "keyspace"},

@@ -86,14 +86,14 @@ func (v *V2) Atomically(ctx context.Context, writes []Write, _ WriteOptions) err
 		}
 		return fmt.Errorf("%s: %w", Printable(ops[failed.Op].Key), failed.Err)
 	}
-	if isTooLarge(err) {
+	if IsTooLarge(err) {
 		return fmt.Errorf("%w (%d operations): %w", ErrTooLarge, len(ops), err)
 	}
 	return err
 }
 
-// isTooLarge reports whether a v2 transaction was refused for its size, or for its number of operations.
-func isTooLarge(err error) bool {
+// IsTooLarge reports whether a v2 transaction was refused for its size, or for its number of operations.
+func IsTooLarge(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok {
 		return false

@@ -17,11 +17,9 @@
 //	streams.go     sorted streams of nodes: merged, moved, without directories
 //	atomic.go      several writes in one transaction, on both sides
 //	swap.go        a key and a directory that change places
-//	shared.go      shared keys that expire through the other API; sharedcopy.go mirrors them
-//	renewal.go     how a mirror renews the TTLs and leases of its copies
+//	shared.go      shared keys that expire through the other API
 //	window.go      how many writes or renewals are under way at a time
-//	v2.go          the v2 side; v2replica.go has its end of a mirror
-//	v2batch.go     how that end writes many events at once
+//	v2.go          the v2 side
 //	v2write.go     its writes, several at a time
 //	v2spill.go     its listings in bounded memory
 //	v3.go          single keys of the v3 side; v3delete.go removes them, and directories
@@ -29,6 +27,6 @@
 //	v3past.go      its earlier revisions
 //	v3write.go     its batches
 //	v3watch.go     its watches
-//	v3lease.go     leases for TTLs; v3replica.go keeps those of a mirror alive
+//	v3lease.go     leases for TTLs
 //	v3users.go     its users and roles
 package keyspace

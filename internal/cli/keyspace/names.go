@@ -18,10 +18,11 @@ func Prefix(dir string) string {
 	if dir == Root {
 		return ""
 	}
-	return withSlash(dir)
+	return WithSlash(dir)
 }
 
-func withSlash(dir string) string { return strings.TrimSuffix(dir, "/") + "/" }
+// WithSlash returns a directory's name with one final slash.
+func WithSlash(dir string) string { return strings.TrimSuffix(dir, "/") + "/" }
 
 // Within reports whether a key is a directory, or lies in it.
 func Within(key, dir string) bool {
@@ -48,7 +49,7 @@ func Move(key, from, to string) string {
 	case key == from && !strings.HasSuffix(from, "/"):
 		return to
 	}
-	return withSlash(to) + strings.TrimPrefix(key, withSlash(from))
+	return WithSlash(to) + strings.TrimPrefix(key, WithSlash(from))
 }
 
 // cutName returns the name that follows a prefix in a key, and whether it is a directory's. A slash

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"pando/client"
 	"pando/internal/network/endpoint"
@@ -220,7 +221,7 @@ func (t *v2TTLs) readAbove(ctx context.Context, key string, past *client.Past) e
 	if !past.ExpiresAbove {
 		return nil
 	}
-	return t.readOne(ctx, withSlash(path.Dir(endpoint.KeyName(key))))
+	return t.readOne(ctx, WithSlash(path.Dir(endpoint.KeyName(key))))
 }
 
 func (t *v2TTLs) readOne(ctx context.Context, key string) error {
@@ -256,4 +257,25 @@ func (t *v2TTLs) apply(ctx context.Context, n *client.Node, choice SharedExpiry)
 	}
 	limitTTL(n, ttl)
 	return nil
+}
+
+// sharedPatience is short, because a mirror renews no copy while it waits for IsShared.
+const sharedPatience = time.Second
+
+// IsShared reports whether keys of a directory may expire through the other API.
+func IsShared(ctx context.Context, space Space, dir string) (bool, error) {
+	var v2 *V2
+	switch space := space.(type) {
+	case *V2:
+		v2 = space
+	case *V3:
+		v2 = space.v2
+	}
+	if !strings.HasPrefix(dir, "/") {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sharedPatience)
+	defer cancel()
+	now, err := v2.shareState(ctx, endpoint.CleanKey(dir))
+	return now.Shared, err
 }

@@ -32,8 +32,6 @@ type Space interface {
 	Atomically(ctx context.Context, writes []Write, o WriteOptions) error
 	// Follow calls tell for each event, until ctx ends, tell fails or the server refuses.
 	Follow(ctx context.Context, key string, o FollowOptions, tell func(*client.Response) error) error
-	// Replica makes this space the destination of a mirror. The source is of the same API.
-	Replica(m Mirror) Replica
 
 	// Accounts are the users and roles of this API.
 	Accounts() Accounts
@@ -119,13 +117,15 @@ type WriteOptions struct {
 	Foreign bool
 	// OneByOne has v2 finish each write before it reads the next one from the stream.
 	OneByOne bool
+	// Leases, if set, chooses the leases of v3's keys, whatever Foreign says.
+	Leases Leaser
 	// Done, if any, gets the outcome of each write, in the caller's goroutine. It returns nil after a
 	// success. If it does so after a failure, the other writes go on.
 	Done func(Write, error) error
 }
 
-// finish reports the outcome of one write.
-func (o WriteOptions) finish(w Write, err error) error {
+// Finish reports the outcome of one write.
+func (o WriteOptions) Finish(w Write, err error) error {
 	if w.Remove && !w.Claim && client.IsCode(err, client.CodeKeyNotFound) {
 		err = nil
 	}
@@ -158,33 +158,6 @@ func IsWrongKind(err error) bool {
 
 // ErrGap is part of the error after which a mirror has to compare both sides again.
 var ErrGap = errors.New("changes were missed")
-
-// Mirror describes the source of a Replica.
-type Mirror struct {
-	Source   Space
-	From, To string // the directories at the source and at the destination
-	Once     bool   // no events follow the copy
-}
-
-// Replica writes the copy of a mirror, and keeps its keys alive as long as they live at the source.
-// Its nodes have the keys of the destination. One goroutine uses it.
-type Replica interface {
-	// Track is called for each node of the source during a copy, whether it is written or not.
-	// It may give the node a lease.
-	Track(ctx context.Context, n *client.Node) error
-	// Found is called for each node of the destination during a copy.
-	Found(n *client.Node)
-	// Spared is called if the source has removed a directory, but the copy of that directory stays.
-	Spared(dir string)
-	// Write writes the differences that a copy has found.
-	Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error
-	// Repeat writes events in their order, and a v3 revision's events together. It leaves out what is
-	// there already, so that two mirrors in opposite directions come to rest.
-	// After a failure the caller tries again with those not yet written.
-	Repeat(ctx context.Context, writes []Write) (written int, err error)
-	// Refresh prolongs what lives on at the source. It is called several times a second.
-	Refresh(ctx context.Context) error
-}
 
 // Accounts are users and roles, with the methods of client.Client.
 type Accounts interface {

@@ -70,13 +70,13 @@ func (s *Swap) Apply(ctx context.Context, space Space) error {
 	if !errors.Is(err, ErrTooLarge) && !errors.Is(err, client.ErrNoTxn) {
 		return err
 	}
-	largest := slices.MaxFunc(s.Creations, func(a, b Write) int { return sizeOf(a) - sizeOf(b) })
+	largest := slices.MaxFunc(s.Creations, func(a, b Write) int { return SizeOf(a) - SizeOf(b) })
 	part := Swap{s.Removals, []Write{largest}}
 	if errors.Is(err, ErrTooLarge) && len(s.Creations) > 1 {
 		err = part.atOnce(ctx, space)
 	}
 	manyRemovals := errors.Is(err, rpctypes.ErrTooManyOps) ||
-		errors.Is(err, ErrTooLarge) && space.Flat() && sizeOf(s.Removals...) > sizeOf(largest)
+		errors.Is(err, ErrTooLarge) && space.Flat() && SizeOf(s.Removals...) > SizeOf(largest)
 	if manyRemovals || errors.Is(err, client.ErrNoTxn) {
 		err = part.stepByStep(ctx, space)
 	}

@@ -105,12 +105,12 @@ func ReadPermitted(dir string, o client.GetOptions,
 	if !o.Hidden {
 		return false, read(dir, o)
 	}
-	err = read(withSlash(dir), o)
+	err = read(WithSlash(dir), o)
 	if !client.IsCode(err, client.CodeUnauthorized) {
 		return false, err
 	}
 	o.Hidden = false
-	return true, read(withSlash(dir), o)
+	return true, read(WithSlash(dir), o)
 }
 
 // TTLOfCopy is the TTL that a copy of a node gets. A key of the v2 API that is overdue shows none
@@ -190,7 +190,7 @@ func (v *V2) followUntilGap(ctx context.Context, key string, o client.FollowOpti
 	defer stop(nil)
 	o.Skipped = func(why string) { stop(fmt.Errorf("%w: %s", ErrGap, why)) }
 	// The pattern /app/* covers a watch of /app/, but not of /app.
-	return v.Client.Follow(ctx, withSlash(key), o, func(event *client.Response) error {
+	return v.Client.Follow(ctx, WithSlash(key), o, func(event *client.Response) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

@@ -28,7 +28,7 @@ func (v *V2) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteO
 		writes = directoriesByLevel(writes)
 	}
 	p := pipeline{
-		v: v, o: o, window: newWindow(v.Config().Timeout),
+		v: v, o: o, window: NewWindow(v.Config().Timeout),
 		running: map[string]int{}, results: make(chan finished, slots),
 	}
 	for w, err := range writes {
@@ -90,7 +90,7 @@ func directoriesByLevel(writes iter.Seq2[Write, error]) iter.Seq2[Write, error] 
 type pipeline struct {
 	v       *V2
 	o       WriteOptions
-	window  *window
+	window  *Window
 	running map[string]int // the slots that each key has taken
 	taken   int
 	results chan finished // gets one for each write, and has room for all
@@ -117,7 +117,7 @@ func (p *pipeline) start(ctx context.Context, w Write) {
 	}
 	p.running[w.Key] = needed
 	p.taken += needed
-	go func() { p.results <- finished{w, timed(func() error { return p.v.write(ctx, w) })} }()
+	go func() { p.results <- finished{w, timed(func() error { return p.v.WriteOne(ctx, w) })} }()
 }
 
 func (p *pipeline) hasRoom(needed int) bool {
@@ -138,7 +138,7 @@ func (p *pipeline) finishOne() {
 	p.window.note(r.took)
 	p.taken -= p.running[r.Key]
 	delete(p.running, r.Key)
-	p.failed = cmp.Or(p.failed, p.o.finish(r.Write, r.err))
+	p.failed = cmp.Or(p.failed, p.o.Finish(r.Write, r.err))
 }
 
 func (p *pipeline) drain() {
@@ -147,8 +147,8 @@ func (p *pipeline) drain() {
 	}
 }
 
-// write carries out one write. A directory that is there keeps what is in it and gets the TTL.
-func (v *V2) write(ctx context.Context, w Write) error {
+// WriteOne carries out one write. A directory that is there keeps what is in it and gets the TTL.
+func (v *V2) WriteOne(ctx context.Context, w Write) error {
 	if w.Remove {
 		_, err := v.Delete(ctx, w.Key, client.DeleteOptions{Dir: w.Dir, PrevIndex: w.PrevIndex})
 		return err

@@ -30,6 +30,9 @@ type V3 struct {
 	at     int64 // the revision that is read; 0: the latest
 }
 
+// Timeout is how long a member may take to begin its response.
+func (v *V3) Timeout() time.Duration { return v.v2.Config().Timeout }
+
 // NewV3 sends nothing yet. warn is told of what is left out or cannot be kept, from any goroutine.
 func NewV3(cfg client.Config, warn func(text string)) (*V3, error) {
 	v2, err := client.New(cfg)

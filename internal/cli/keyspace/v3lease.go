@@ -21,8 +21,8 @@ func setTTL(n *client.Node, ttl int64) {
 	}
 }
 
-// timeToLive asks about a lease. The TTL is negative if it is gone.
-func (v *V3) timeToLive(ctx context.Context, id int64) (*pb.LeaseTimeToLiveResponse, error) {
+// TimeToLive asks about a lease. The TTL is negative if it is gone.
+func (v *V3) TimeToLive(ctx context.Context, id int64) (*pb.LeaseTimeToLiveResponse, error) {
 	return v.leases.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: id})
 }
 
@@ -35,7 +35,7 @@ func (c *ttlCache) fill(ctx context.Context, v *V3, n *client.Node) error {
 		return nil
 	}
 	if (*c)[n.Lease] == 0 {
-		lease, err := v.timeToLive(ctx, n.Lease)
+		lease, err := v.TimeToLive(ctx, n.Lease)
 		if err != nil {
 			return err
 		}
@@ -48,30 +48,30 @@ func (c *ttlCache) fill(ctx context.Context, v *V3, n *client.Node) error {
 	return nil
 }
 
-// errExpired says that a key need not be written, because its lease has ended where it comes from.
-var errExpired = errors.New("the lease has ended")
+// ErrExpired says that a key need not be written, because its lease has ended where it comes from.
+var ErrExpired = errors.New("the lease has ended")
 
-// leaser chooses the leases of the keys that are written.
-type leaser interface {
-	// leaseFor returns 0 for a permanent key.
-	leaseFor(ctx context.Context, n *client.Node) (int64, error)
-	// forget is called when the lease that was chosen for a node has ended. It reports whether
-	// leaseFor is to be asked again.
-	forget(n *client.Node) bool
+// Leaser chooses the leases of the keys that are written.
+type Leaser interface {
+	// LeaseFor returns 0 for a permanent key.
+	LeaseFor(ctx context.Context, n *client.Node) (int64, error)
+	// Forget is called when the lease that was chosen for a node has ended. It reports whether
+	// LeaseFor is to be asked again.
+	Forget(n *client.Node) bool
 }
 
 // sameLeases leaves keys with their lease, so that a copy lives exactly as long as its original.
 // It holds the leases that have ended meanwhile, whose keys are not copied.
 type sameLeases map[int64]bool
 
-func (ended sameLeases) leaseFor(_ context.Context, n *client.Node) (int64, error) {
+func (ended sameLeases) LeaseFor(_ context.Context, n *client.Node) (int64, error) {
 	if ended[n.Lease] {
-		return 0, errExpired
+		return 0, ErrExpired
 	}
 	return n.Lease, nil
 }
 
-func (ended sameLeases) forget(n *client.Node) bool {
+func (ended sameLeases) Forget(n *client.Node) bool {
 	ended[n.Lease] = true
 	return true
 }
@@ -85,7 +85,7 @@ type newLeases struct {
 
 type origin struct{ lease, ttl int64 }
 
-func (l *newLeases) leaseFor(ctx context.Context, n *client.Node) (int64, error) {
+func (l *newLeases) LeaseFor(ctx context.Context, n *client.Node) (int64, error) {
 	from := origin{n.Lease, max(n.TTL, 0)}
 	id, known := l.granted[from]
 	switch {
@@ -98,7 +98,7 @@ func (l *newLeases) leaseFor(ctx context.Context, n *client.Node) (int64, error)
 		}
 		id = lease.ID
 	default: // etcdctl prints only the ID
-		lease, err := l.v.timeToLive(ctx, n.Lease)
+		lease, err := l.v.TimeToLive(ctx, n.Lease)
 		if err != nil {
 			return 0, err
 		}
@@ -114,7 +114,7 @@ func (l *newLeases) leaseFor(ctx context.Context, n *client.Node) (int64, error)
 	return id, nil
 }
 
-func (l *newLeases) forget(n *client.Node) bool {
+func (l *newLeases) Forget(n *client.Node) bool {
 	delete(l.granted, origin{n.Lease, n.TTL})
 	return n.TTL > 0
 }

@@ -191,7 +191,7 @@ func (v *V3) FirstKey(ctx context.Context, dir string, skip []string) (string, e
 	ctx = asProbe(ctx)
 	r := reader{v: v, o: ReadOptions{Live: true}, stale: true}
 	var failed error
-	for _, s := range []span{{from: dir}, prefixSpan(Prefix(dir)), prefixSpan(withSlash(dir))} {
+	for _, s := range []span{{from: dir}, prefixSpan(Prefix(dir)), prefixSpan(WithSlash(dir))} {
 		key, err := r.first(ctx, s, skip)
 		if key != "" || err != nil && !denied(err) {
 			return key, err

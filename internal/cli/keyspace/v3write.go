@@ -24,7 +24,19 @@ func (v *V3) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteO
 	return v.withWriter(o, func(w *writer) error { return w.write(ctx, writes) })
 }
 
+// Repeat is Write for a mirror's events. It leaves out what would change nothing, and keeps the events
+// of one revision in one transaction.
+func (v *V3) Repeat(ctx context.Context, events []Write, o WriteOptions) error {
+	return v.withWriter(o, func(w *writer) error {
+		w.repeats = true
+		return w.writeGroups(ctx, Each(byRevision(events)))
+	})
+}
+
 func (v *V3) withWriter(o WriteOptions, use func(*writer) error) error {
+	if o.Leases != nil {
+		return use(v.newWriter(o.Leases, o))
+	}
 	if !o.Foreign {
 		return use(v.newWriter(sameLeases{}, o))
 	}
@@ -35,22 +47,20 @@ func (v *V3) withWriter(o WriteOptions, use func(*writer) error) error {
 
 // writer gathers writes into transactions.
 type writer struct {
-	v      *V3
-	leases leaser
-	o      WriteOptions
-	// repeats says that the writes are a mirror's events. The writer then reads first, leaves out what
-	// would change nothing, and keeps the events of one revision in one transaction.
-	repeats bool
+	v       *V3
+	leases  Leaser
+	o       WriteOptions
+	repeats bool // see V3.Repeat
 
 	maxWrites, maxBytes int
 }
 
-func (v *V3) newWriter(leases leaser, o WriteOptions) *writer {
+func (v *V3) newWriter(leases Leaser, o WriteOptions) *writer {
 	return &writer{v: v, leases: leases, o: o, maxWrites: batchWrites, maxBytes: batchBytes}
 }
 
-// sizeOf counts the key twice, for a comparison, and some bytes for the encoding.
-func sizeOf(batch ...Write) (size int) {
+// SizeOf counts the key twice, for a comparison, and some bytes for the encoding.
+func SizeOf(batch ...Write) (size int) {
 	for _, w := range batch {
 		if size += 2*len(w.Key) + 64; !w.Remove {
 			size += len(w.Value)
@@ -71,7 +81,7 @@ func (w *writer) writeGroups(ctx context.Context, groups iter.Seq2[[]Write, erro
 		if err != nil {
 			return err
 		}
-		full := len(batch)+len(group) > w.maxWrites || size+sizeOf(group...) > w.maxBytes
+		full := len(batch)+len(group) > w.maxWrites || size+SizeOf(group...) > w.maxBytes
 		if full || slices.ContainsFunc(group, func(one Write) bool { return keys[one.Key] }) {
 			if err := w.send(ctx, batch); err != nil {
 				return err
@@ -79,7 +89,7 @@ func (w *writer) writeGroups(ctx context.Context, groups iter.Seq2[[]Write, erro
 			batch, size = nil, 0
 			clear(keys)
 		}
-		batch, size = append(batch, group...), size+sizeOf(group...)
+		batch, size = append(batch, group...), size+SizeOf(group...)
 		for _, one := range group {
 			keys[one.Key] = true
 		}
@@ -119,23 +129,23 @@ func (w *writer) send(ctx context.Context, batch []Write) error {
 		return nil
 	}
 	err := w.transact(ctx, batch)
-	if len(batch) == 1 && errors.Is(err, rpctypes.ErrLeaseNotFound) && w.leases.forget(batch[0].Node) {
+	if len(batch) == 1 && errors.Is(err, rpctypes.ErrLeaseNotFound) && w.leases.Forget(batch[0].Node) {
 		err = w.transact(ctx, batch)
 	}
 	switch {
 	case err == nil:
 		for _, one := range batch {
-			_ = w.o.finish(one, nil) // only counts
+			_ = w.o.Finish(one, nil) // only counts
 		}
 		return nil
 	case !client.IsRefusal(err):
 		return err
 	case len(batch) == 1:
-		return w.o.finish(batch[0], err)
+		return w.o.Finish(batch[0], err)
 	case errors.Is(err, rpctypes.ErrTooManyOps):
 		w.maxWrites = min(w.maxWrites, len(batch)/2)
 	case v3conn.TooLarge(err):
-		w.maxBytes = min(w.maxBytes, sizeOf(batch...)/2)
+		w.maxBytes = min(w.maxBytes, SizeOf(batch...)/2)
 	}
 	half := w.half(batch)
 	if err := w.send(ctx, batch[:half]); err != nil {
@@ -162,7 +172,7 @@ func (w *writer) transact(ctx context.Context, batch []Write) error {
 			continue
 		}
 		op, err := w.operation(ctx, one)
-		if errors.Is(err, errExpired) {
+		if errors.Is(err, ErrExpired) {
 			continue
 		}
 		if err != nil {
@@ -174,7 +184,7 @@ func (w *writer) transact(ctx context.Context, batch []Write) error {
 	if len(txn.Success) == 0 {
 		return nil
 	}
-	oversized := len(batch) == 1 && sizeOf(batch...) > w.maxBytes
+	oversized := len(batch) == 1 && SizeOf(batch...) > w.maxBytes
 	if put := txn.Success[0].GetRequestPut(); oversized && put != nil && txn.Compare == nil {
 		_, err := w.v.kv.Put(ctx, put, v3conn.Slow{}) // a value at the limit leaves no room for more
 		return err
@@ -203,7 +213,7 @@ func (w *writer) operation(ctx context.Context, one Write) (*pb.RequestOp, error
 		return putOp(put), nil
 	}
 	var err error
-	put.Lease, err = w.leases.leaseFor(ctx, one.Node)
+	put.Lease, err = w.leases.LeaseFor(ctx, one.Node)
 	return putOp(put), err
 }
 

@@ -46,22 +46,17 @@ func TestWritesDoNotOverloadAServer(t *testing.T) {
 	}
 }
 
-func TestRenewalsDoNotOverloadAServer(t *testing.T) {
+func TestConcurrentRequestsDoNotOverloadAServer(t *testing.T) {
 	t.Parallel()
 	v := hashingServer(t)
-	replica := v.Replica(Mirror{Source: v, From: Root, To: Root})
-	for _, w := range fullWindowOfWrites() {
-		if err := replica.Track(t.Context(), w.Node); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := replica.Refresh(t.Context()); err != nil {
+	write := func(w Write) error { return v.WriteOne(t.Context(), w) }
+	if err := Concurrently(t.Context(), NewWindow(v.Config().Timeout), fullWindowOfWrites(), write); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestWindowOpensFullyAtADistance(t *testing.T) {
-	w := newWindow(2 * time.Second)
+	w := NewWindow(2 * time.Second)
 	for range 2 * maxWindow {
 		w.note(time.Second)
 	}

@@ -13,6 +13,7 @@ import (
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/replica"
 	"pando/internal/cli/session"
 	"pando/internal/wait"
 )
@@ -59,7 +60,7 @@ type mirroring struct {
 	prune    bool
 	force    bool
 	copied   bool // the first copy is complete
-	replica  keyspace.Replica
+	replica  replica.Replica
 	written  uint64 // the destination's index after the last writes of this mirror
 	refill   refill
 	changes  int
@@ -74,7 +75,7 @@ func (m *mirroring) run(ctx context.Context) error {
 	if nested && !apart(ctx, m.from, m.to) {
 		return exit.Usage("Error:  the source and the destination are the same cluster, and one directory contains the other: that would never end")
 	}
-	m.replica = m.to.Replica(keyspace.Mirror{
+	m.replica = replica.New(m.to.Space, replica.Mirror{
 		Source: m.from.Space, From: m.from.dir, To: m.to.dir, Once: m.once,
 	})
 	for {

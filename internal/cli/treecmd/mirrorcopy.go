@@ -13,6 +13,7 @@ import (
 	"pando/client"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/replica"
 )
 
 // copy makes the destination what the source is, and returns what the source had.
@@ -119,7 +120,7 @@ func (m *mirroring) comparisonOf(source *keyspace.Listing, there keyspace.Nodes)
 // viaReplica is a destination whose copies are kept alive while it is written.
 type viaReplica struct {
 	keyspace.Space
-	replica keyspace.Replica
+	replica replica.Replica
 }
 
 func (v viaReplica) Write(ctx context.Context, writes iter.Seq2[keyspace.Write, error], o keyspace.WriteOptions) error {

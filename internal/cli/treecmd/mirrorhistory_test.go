@@ -14,6 +14,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/replica"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/seeds"
@@ -238,7 +239,7 @@ func TestReplicaWritesNoKeyIntoALeftoverDirectory(t *testing.T) {
 			s := server.Start(t, server.Options{})
 			clitest.Run(t, s, "mkdir --ttl 1h /to/d")
 			space := clitest.SpaceOf(t, s, false, "")
-			replica := space.Replica(keyspace.Mirror{Source: space, From: "/from", To: "/to"})
+			replica := replica.New(space, replica.Mirror{Source: space, From: "/from", To: "/to"})
 			end := time.Now().Add(time.Duration(ttl) * time.Second)
 			replica.Found(&client.Node{Key: "/to/d", Dir: true, TTL: ttl, Expiration: &end})
 			must.Succeed(t, replica.Refresh(t.Context()))
@@ -267,7 +268,7 @@ func TestReplicaComparesAgainIfALeftoverDirectoryVanishes(t *testing.T) {
 		}
 		return false
 	})}
-	replica := clitest.SpaceOf(t, expiring, false, "").Replica(keyspace.Mirror{Source: source, From: "/from", To: "/to"})
+	replica := replica.New(clitest.SpaceOf(t, expiring, false, ""), replica.Mirror{Source: source, From: "/from", To: "/to"})
 	replica.Found(&client.Node{Key: "/to/d", Dir: true, TTL: 3600})
 	_, err := replica.Repeat(t.Context(), []keyspace.Write{{Node: &client.Node{Key: "/to/d/k", Value: "1"}}})
 	if !errors.Is(err, keyspace.ErrGap) {

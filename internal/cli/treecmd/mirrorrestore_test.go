@@ -13,6 +13,7 @@ import (
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
+	"pando/internal/cli/replica"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -152,8 +153,8 @@ func TestReplicaNoticesALeaseThatEndsDuringTheComparison(t *testing.T) {
 	from, to := server.Start(t, server.Options{}), server.Start(t, server.Options{})
 	lease, err := content.Connect(t, from.Endpoint).Grant(t.Context(), 3600)
 	must.Succeed(t, err)
-	mirror := keyspace.Mirror{Source: clitest.SpaceOf(t, from, true, ""), From: "/", To: "/"}
-	replica := clitest.SpaceOf(t, to, true, "").Replica(mirror)
+	mirror := replica.Mirror{Source: clitest.SpaceOf(t, from, true, ""), From: "/", To: "/"}
+	replica := replica.New(clitest.SpaceOf(t, to, true, ""), mirror)
 	key := &client.Node{Key: "/k", Lease: int64(lease.ID)}
 	replica.Found(key)
 	must.Succeed(t, replica.Track(t.Context(), key))

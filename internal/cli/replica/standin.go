@@ -1,41 +1,18 @@
-package keyspace
+package replica
 
 import (
 	"context"
 	"hash/fnv"
-	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/client"
-	"pando/internal/network/endpoint"
+	"pando/internal/cli/keyspace"
 )
 
-const (
-	// sharedPatience is short, because a mirror renews no copy while it waits for IsShared.
-	sharedPatience = time.Second
-	// minStandInTTL keeps a key that is nearly over from getting a lease that needs constant renewals.
-	minStandInTTL = 10
-)
-
-// IsShared reports whether keys of a directory may expire through the other API.
-func IsShared(ctx context.Context, space Space, dir string) (bool, error) {
-	var v2 *V2
-	switch space := space.(type) {
-	case *V2:
-		v2 = space
-	case *V3:
-		v2 = space.v2
-	}
-	if !strings.HasPrefix(dir, "/") {
-		return false, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, sharedPatience)
-	defer cancel()
-	now, err := v2.shareState(ctx, endpoint.CleanKey(dir))
-	return now.Shared, err
-}
+// minStandInTTL keeps a key that is nearly over from getting a lease that needs constant renewals.
+const minStandInTTL = 10
 
 // standInID is the ID of a stand-in: the lease that the copy of a shared key gets in place of the key's
 // v2 TTL. The ID follows from the name, so that a later comparison finds the copy unchanged.
@@ -57,7 +34,7 @@ func (r *v3Replica) giveStandIn(n *client.Node) {
 	}
 	n.Lease = id
 	if r.tracked[id] == nil {
-		r.tracked[id] = &trackedLease{id: id, standsFor: Move(n.Key, r.mirror.To, r.mirror.From)}
+		r.tracked[id] = &trackedLease{id: id, standsFor: keyspace.Move(n.Key, r.mirror.To, r.mirror.From)}
 	}
 	r.tracked[id].due = time.Time{} // the new TTL may be shorter
 }
@@ -66,14 +43,14 @@ func (r *v3Replica) giveStandIn(n *client.Node) {
 func (r *v3Replica) originalOfStandIn(ctx context.Context, lease *trackedLease,
 	there *pb.LeaseTimeToLiveResponse) (*pb.LeaseTimeToLiveResponse, error) {
 	found, err := r.source.Get(ctx, lease.standsFor, client.GetOptions{Quorum: true})
-	if IsMissing(err) || (err == nil && found.Node.Dir) {
+	if keyspace.IsMissing(err) || (err == nil && found.Node.Dir) {
 		return &pb.LeaseTimeToLiveResponse{TTL: -1}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	n := found.Node
-	if err := r.source.AskOtherAPI(ctx, n, AddSharedExpiry); err != nil {
+	if err := r.source.AskOtherAPI(ctx, n, keyspace.AddSharedExpiry); err != nil {
 		return nil, err
 	}
 	if n.TTL == 0 { // a directory can lose its TTL without a v3 event, so only a comparison helps

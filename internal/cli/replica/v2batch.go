@@ -1,4 +1,4 @@
-package keyspace
+package replica
 
 import (
 	"context"
@@ -8,20 +8,23 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/keyspace"
 )
 
 // v2BatchBytes keeps a batch so short that TTLs can be renewed in time between two batches.
 const v2BatchBytes = 512 << 10
 
+const v2BatchWrites = 128 // the default of --max-txn-ops
+
 // nextBatch returns the first events, as many as one transaction can repeat, and at least one.
-func (r *v2Replica) nextBatch(writes []Write) []Write {
+func (r *v2Replica) nextBatch(writes []keyspace.Write) []keyspace.Write {
 	if r.inDoubt > 0 {
 		writes = writes[:min(r.inDoubt, len(writes))]
 	}
 	size := 0
 	for i, w := range writes {
-		size += sizeOf(w)
-		full := i == batchWrites || size > v2BatchBytes
+		size += keyspace.SizeOf(w)
+		full := i == v2BatchWrites || size > v2BatchBytes
 		if full || r.concernsDirectory(w) {
 			return writes[:max(i, 1)]
 		}
@@ -30,7 +33,7 @@ func (r *v2Replica) nextBatch(writes []Write) []Write {
 }
 
 // concernsDirectory reports whether an event needs the further steps of repeat.
-func (r *v2Replica) concernsDirectory(w Write) bool {
+func (r *v2Replica) concernsDirectory(w keyspace.Write) bool {
 	if w.Dir || len(r.leftoversAbove(w.Key)) > 0 {
 		return true
 	}
@@ -40,7 +43,7 @@ func (r *v2Replica) concernsDirectory(w Write) bool {
 }
 
 // repeatBatch reads the keys of some events in one transaction, and writes the events in another.
-func (r *v2Replica) repeatBatch(ctx context.Context, batch []Write) (written int, err error) {
+func (r *v2Replica) repeatBatch(ctx context.Context, batch []keyspace.Write) (written int, err error) {
 	if len(batch) == 1 {
 		r.inDoubt = 0
 		return r.repeatSingly(ctx, batch)
@@ -53,7 +56,7 @@ func (r *v2Replica) repeatBatch(ctx context.Context, batch []Write) (written int
 	switch {
 	case err != nil && r.inDoubt > 0:
 		return 0, err
-	case isTooLarge(err):
+	case keyspace.IsTooLarge(err):
 		return r.repeatHalves(ctx, batch)
 	case err != nil: // etcd has no transactions, and a gateway may respond with anything
 		return r.repeatSingly(ctx, batch)
@@ -61,7 +64,7 @@ func (r *v2Replica) repeatBatch(ctx context.Context, batch []Write) (written int
 	events := batch
 	if r.inDoubt > 0 {
 		last := lastOfEachKey(batch)
-		if !slices.ContainsFunc(last, func(w Write) bool { return changes(w, there[w.Key]) }) {
+		if !slices.ContainsFunc(last, func(w keyspace.Write) bool { return changes(w, there[w.Key]) }) {
 			events = last // the batch has arrived, and its earlier values must not return
 		}
 	}
@@ -80,7 +83,7 @@ func (r *v2Replica) repeatBatch(ctx context.Context, batch []Write) (written int
 	return len(batch), nil
 }
 
-func (r *v2Replica) repeatHalves(ctx context.Context, batch []Write) (written int, err error) {
+func (r *v2Replica) repeatHalves(ctx context.Context, batch []keyspace.Write) (written int, err error) {
 	written, err = r.repeatBatch(ctx, batch[:len(batch)/2])
 	if err != nil {
 		return written, err
@@ -90,7 +93,7 @@ func (r *v2Replica) repeatHalves(ctx context.Context, batch []Write) (written in
 }
 
 // readKeys returns the destination's nodes for the keys of a batch. A missing key has nil.
-func (r *v2Replica) readKeys(ctx context.Context, batch []Write) (map[string]*client.Node, error) {
+func (r *v2Replica) readKeys(ctx context.Context, batch []keyspace.Write) (map[string]*client.Node, error) {
 	there := map[string]*client.Node{}
 	var ops []client.Op
 	for _, w := range batch {
@@ -116,7 +119,7 @@ func (r *v2Replica) writeOps(ctx context.Context, ops []client.Op) error {
 
 // opsFor leaves out the events that would change nothing. It updates there, so that each event is
 // judged against the earlier events too.
-func opsFor(batch []Write, there map[string]*client.Node) (ops []client.Op) {
+func opsFor(batch []keyspace.Write, there map[string]*client.Node) (ops []client.Op) {
 	for _, w := range batch {
 		op := client.Op{Method: http.MethodPut, Key: w.Key, TTL: time.Duration(w.TTL) * time.Second}
 		switch {
@@ -135,9 +138,9 @@ func opsFor(batch []Write, there map[string]*client.Node) (ops []client.Op) {
 }
 
 // lastOfEachKey returns the events that no later event of the batch overwrites.
-func lastOfEachKey(batch []Write) (last []Write) {
+func lastOfEachKey(batch []keyspace.Write) (last []keyspace.Write) {
 	for i, w := range batch {
-		if !slices.ContainsFunc(batch[i+1:], func(later Write) bool { return later.Key == w.Key }) {
+		if !slices.ContainsFunc(batch[i+1:], func(later keyspace.Write) bool { return later.Key == w.Key }) {
 			last = append(last, w)
 		}
 	}
@@ -145,7 +148,7 @@ func lastOfEachKey(batch []Write) (last []Write) {
 }
 
 // changes reports whether an event would do more to a node, which may be nil, than renew its TTL.
-func changes(w Write, n *client.Node) bool {
+func changes(w keyspace.Write, n *client.Node) bool {
 	if w.Remove {
 		return n != nil
 	}
@@ -153,7 +156,7 @@ func changes(w Write, n *client.Node) bool {
 }
 
 // trackBatch notes the TTLs of a written batch. The destination has started them after began.
-func (r *v2Replica) trackBatch(batch []Write, began time.Time) {
+func (r *v2Replica) trackBatch(batch []keyspace.Write, began time.Time) {
 	for _, w := range batch {
 		r.untrack(w.Key)
 		if !w.Remove && w.TTL > 0 {

@@ -1,4 +1,4 @@
-package keyspace
+package replica
 
 import (
 	"context"
@@ -10,14 +10,15 @@ import (
 	"time"
 
 	"pando/client"
+	"pando/internal/cli/keyspace"
 )
 
 // v2Replica copies TTLs key by key.
 type v2Replica struct {
-	*V2
+	*keyspace.V2
 	Mirror
 	refreshed time.Time
-	renewals  *window
+	renewals  *keyspace.Window
 	inDoubt   int // the length of the last batch, if its outcome is unknown
 
 	mu sync.Mutex // guards ttls, because several keys are renewed at a time
@@ -38,19 +39,14 @@ type expiry struct {
 }
 
 func expiryOf(n *client.Node) expiry {
-	ttl := time.Duration(TTLOfCopy(n)) * time.Second
+	ttl := time.Duration(keyspace.TTLOfCopy(n)) * time.Second
 	return expiry{key: n.Key, end: time.Now().Add(ttl), notice: ttl / 2, dir: n.Dir}
 }
 
 // lostContents reports whether the node is a directory that has expired, and taken its keys along.
 func (e expiry) lostContents() bool { return e.dir && !e.end.IsZero() && time.Now().After(e.end) }
 
-var errLostContents = fmt.Errorf("%w: a directory has expired at the destination, and lives on at the source", ErrGap)
-
-// Replica implements Space.
-func (v *V2) Replica(m Mirror) Replica {
-	return &v2Replica{V2: v, Mirror: m, renewals: newWindow(v.Config().Timeout), ttls: map[string]expiry{}}
-}
+var errLostContents = fmt.Errorf("%w: a directory has expired at the destination, and lives on at the source", keyspace.ErrGap)
 
 func (r *v2Replica) track(e expiry) {
 	r.mu.Lock()
@@ -75,7 +71,7 @@ func (r *v2Replica) Track(_ context.Context, n *client.Node) error {
 }
 
 func (r *v2Replica) Found(n *client.Node) {
-	if !n.Dir || !Expires(n) || r.Once {
+	if !n.Dir || !keyspace.Expires(n) || r.Once {
 		return
 	}
 	r.mu.Lock()
@@ -91,7 +87,7 @@ func (r *v2Replica) Spared(dir string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for key, e := range r.ttls {
-		if e.dir && Within(key, dir) {
+		if e.dir && keyspace.Within(key, dir) {
 			e.leftover = true
 			r.ttls[key] = e
 		}
@@ -111,20 +107,20 @@ func (r *v2Replica) leftoversAbove(key string) (above []expiry) {
 }
 
 // Write also refreshes, because a large copy takes longer than many TTLs last.
-func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
+func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[keyspace.Write, error], o keyspace.WriteOptions) error {
 	if r.Once {
 		return r.V2.Write(ctx, writes, o)
 	}
 	r.inDoubt = 0
 	tracking := o
-	tracking.Done = func(w Write, err error) error {
+	tracking.Done = func(w keyspace.Write, err error) error {
 		if !w.Remove && w.TTL > 0 {
 			r.track(expiryOf(w.Node))
 		}
-		return o.finish(w, err)
+		return o.Finish(w, err)
 	}
 	r.refreshed = time.Now()
-	return r.V2.Write(ctx, func(yield func(Write, error) bool) {
+	return r.V2.Write(ctx, func(yield func(keyspace.Write, error) bool) {
 		for w, err := range writes {
 			if err == nil {
 				err = r.refreshBetweenWrites(ctx)
@@ -136,7 +132,7 @@ func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[Write, error], o
 	}, tracking)
 }
 
-func (r *v2Replica) Repeat(ctx context.Context, writes []Write) (written int, err error) {
+func (r *v2Replica) Repeat(ctx context.Context, writes []keyspace.Write) (written int, err error) {
 	for written < len(writes) && err == nil {
 		var more int
 		more, err = r.repeatBatch(ctx, r.nextBatch(writes[written:]))
@@ -145,7 +141,7 @@ func (r *v2Replica) Repeat(ctx context.Context, writes []Write) (written int, er
 	return written, err
 }
 
-func (r *v2Replica) repeatSingly(ctx context.Context, writes []Write) (written int, err error) {
+func (r *v2Replica) repeatSingly(ctx context.Context, writes []keyspace.Write) (written int, err error) {
 	for i, w := range writes {
 		if err := r.refreshBetweenWrites(ctx); err != nil {
 			return i, err
@@ -157,11 +153,11 @@ func (r *v2Replica) repeatSingly(ctx context.Context, writes []Write) (written i
 	return len(writes), nil
 }
 
-func (r *v2Replica) repeat(ctx context.Context, w Write) error {
+func (r *v2Replica) repeat(ctx context.Context, w keyspace.Write) error {
 	tracked := r.untrack(w.Key)
 	if w.Remove {
 		_, err := r.Delete(ctx, w.Key, client.DeleteOptions{Recursive: w.Dir})
-		return WriteOptions{}.finish(w, err)
+		return keyspace.WriteOptions{}.Finish(w, err)
 	}
 	if tracked.lostContents() && w.ModifiedIndex != w.CreatedIndex { // a new directory has no contents
 		return errLostContents
@@ -181,7 +177,7 @@ func (r *v2Replica) repeat(ctx context.Context, w Write) error {
 	if err == nil && isCopyOf(there.Node, w.Node) {
 		return r.prolong(ctx, w.Node)
 	}
-	return r.write(ctx, w)
+	return r.WriteOne(ctx, w)
 }
 
 // isCopyOf reports whether a node, which may be nil, differs from an original at most in the length of its TTL.
@@ -189,7 +185,7 @@ func isCopyOf(n, original *client.Node) bool {
 	if n == nil || n.Dir != original.Dir {
 		return false
 	}
-	return n.Value == original.Value && Expires(n) == Expires(original)
+	return n.Value == original.Value && keyspace.Expires(n) == keyspace.Expires(original)
 }
 
 func (r *v2Replica) Refresh(ctx context.Context) error { return r.refreshRound(ctx, r.due()) }
@@ -223,7 +219,7 @@ func (r *v2Replica) refreshRound(ctx context.Context, due []expiry) error {
 
 func (r *v2Replica) refreshAll(ctx context.Context, due []expiry) error {
 	return renewAll(ctx, r.renewals, due, func(e expiry) time.Time { return e.end }, func(e expiry) error {
-		if err := r.refresh(ctx, e); !IsWrongKind(err) {
+		if err := r.refresh(ctx, e); !keyspace.IsWrongKind(err) {
 			return err
 		}
 		return nil // the source is ahead of the events, which will resolve the conflict of kinds
@@ -232,13 +228,13 @@ func (r *v2Replica) refreshAll(ctx context.Context, due []expiry) error {
 
 func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 	key := e.key
-	original := Move(key, r.To, r.From)
+	original := keyspace.Move(key, r.To, r.From)
 	if original == r.From {
-		original = withSlash(original) // as in ReadPermitted
+		original = keyspace.WithSlash(original) // as in ReadPermitted
 	}
 	// A member that lags behind would take a new key for gone.
 	source, err := r.Source.Get(ctx, original, client.GetOptions{Quorum: true, NamesOnly: e.dir})
-	gone := IsMissing(err) || (err == nil && source.Node.Dir != e.dir)
+	gone := keyspace.IsMissing(err) || (err == nil && source.Node.Dir != e.dir)
 	switch {
 	case gone && e.dir:
 		return r.trackAsLeftover(ctx, key)
@@ -252,15 +248,15 @@ func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 		return errLostContents
 	}
 	n := source.Node
-	if !n.Dir && TTLOfCopy(n) == 0 { // a shared key may have a lease
-		if err := r.Source.AskOtherAPI(ctx, n, AddSharedExpiry); err != nil {
+	if !n.Dir && keyspace.TTLOfCopy(n) == 0 { // a shared key may have a lease
+		if err := r.Source.AskOtherAPI(ctx, n, keyspace.AddSharedExpiry); err != nil {
 			return err
 		}
 	}
-	n.Key, n.TTL = key, TTLOfCopy(n)
+	n.Key, n.TTL = key, keyspace.TTLOfCopy(n)
 	next := expiryOf(n)
 	if n.Dir && n.TTL == 0 {
-		err = r.write(ctx, Write{Node: n})
+		err = r.WriteOne(ctx, keyspace.Write{Node: n})
 	} else {
 		err = r.prolong(ctx, n)
 	}
@@ -280,7 +276,7 @@ func (r *v2Replica) refresh(ctx context.Context, e expiry) error {
 // clock cannot tell that, because a destination may remove an expired directory late.
 func (r *v2Replica) trackAsLeftover(ctx context.Context, dir string) error {
 	there, err := r.Get(ctx, dir, client.GetOptions{Quorum: true, NamesOnly: true})
-	if err != nil && !IsMissing(err) {
+	if err != nil && !keyspace.IsMissing(err) {
 		return err
 	}
 	r.untrack(dir)
@@ -303,5 +299,5 @@ func (r *v2Replica) prolong(ctx context.Context, n *client.Node) error {
 	case n.Dir:
 		return errLostContents
 	}
-	return r.write(ctx, Write{Node: n})
+	return r.WriteOne(ctx, keyspace.Write{Node: n})
 }

@@ -1,4 +1,4 @@
-package keyspace
+package replica
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
+	"pando/internal/cli/keyspace"
 	"pando/internal/cli/v3conn"
 )
 
@@ -21,11 +22,12 @@ import (
 // A copy is granted for one second longer than its original. That tells the two apart after a
 // restart, and keeps two mirrors in opposite directions from renewing each other's leases for ever.
 type v3Replica struct {
-	source, to *V3
+	source, to *keyspace.V3
+	leases     pb.LeaseClient // of the destination
 	mirror     Mirror
 	tracked    map[int64]*trackedLease
 	refreshed  time.Time
-	renewals   *window
+	renewals   *keyspace.Window
 	// found has the leases of the keys that a comparison has found at the destination.
 	found map[int64]bool
 }
@@ -43,11 +45,10 @@ type trackedLease struct {
 	ended     bool  // the original has ended
 }
 
-// Replica implements Space.
-func (v *V3) Replica(m Mirror) Replica {
+func newV3Replica(v *keyspace.V3, m Mirror) *v3Replica {
 	return &v3Replica{
-		source: m.Source.(*V3), to: v, mirror: m, tracked: map[int64]*trackedLease{}, found: map[int64]bool{},
-		renewals: newWindow(v.v2.Config().Timeout),
+		source: m.Source.(*keyspace.V3), to: v, mirror: m, tracked: map[int64]*trackedLease{}, found: map[int64]bool{},
+		renewals: keyspace.NewWindow(v.Timeout()), leases: pb.NewLeaseClient(v),
 	}
 }
 
@@ -77,14 +78,14 @@ func (r *v3Replica) Track(ctx context.Context, n *client.Node) error {
 }
 
 // Write gives a single copy the time that is left, because nobody will renew its leases.
-func (r *v3Replica) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
-	if r.mirror.Once {
-		return r.to.Write(ctx, writes, o)
+func (r *v3Replica) Write(ctx context.Context, writes iter.Seq2[keyspace.Write, error], o keyspace.WriteOptions) error {
+	if !r.mirror.Once {
+		o.Leases = r
 	}
-	return r.to.newWriter(r, o).write(ctx, writes)
+	return r.to.Write(ctx, writes, o)
 }
 
-func (r *v3Replica) Repeat(ctx context.Context, writes []Write) (written int, err error) {
+func (r *v3Replica) Repeat(ctx context.Context, writes []keyspace.Write) (written int, err error) {
 	for _, one := range writes {
 		if err := r.Track(ctx, one.Node); err != nil {
 			return 0, err
@@ -93,14 +94,12 @@ func (r *v3Replica) Repeat(ctx context.Context, writes []Write) (written int, er
 	if err := r.refresh(ctx); err != nil { // a key that is skipped as unchanged must have a renewed lease
 		return 0, err
 	}
-	w := r.to.newWriter(r, WriteOptions{Done: func(w Write, err error) error {
+	err = r.to.Repeat(ctx, writes, keyspace.WriteOptions{Leases: r, Done: func(w keyspace.Write, err error) error {
 		if written++; err != nil {
-			return fmt.Errorf("%s: %w", Printable(w.Key), err)
+			return fmt.Errorf("%s: %w", keyspace.Printable(w.Key), err)
 		}
 		return nil
 	}})
-	w.repeats = true
-	err = w.writeGroups(ctx, Each(byRevision(writes)))
 	return written, err
 }
 
@@ -115,7 +114,7 @@ func (r *v3Replica) Refresh(ctx context.Context) error {
 	}
 	clear(r.found)
 	if lost {
-		return fmt.Errorf("%w: a copy may have expired, although its key lives on", ErrGap)
+		return fmt.Errorf("%w: a copy may have expired, although its key lives on", keyspace.ErrGap)
 	}
 	return nil
 }
@@ -135,13 +134,13 @@ func (r *v3Replica) refresh(ctx context.Context) error {
 	return err
 }
 
-func (r *v3Replica) leaseFor(ctx context.Context, n *client.Node) (int64, error) {
+func (r *v3Replica) LeaseFor(ctx context.Context, n *client.Node) (int64, error) {
 	if n.Lease == 0 {
 		return 0, nil
 	}
 	lease := r.tracked[n.Lease]
 	if lease == nil {
-		return 0, errExpired
+		return 0, keyspace.ErrExpired
 	}
 	if lease.due.IsZero() {
 		if err := r.refresh(ctx); err != nil {
@@ -149,12 +148,12 @@ func (r *v3Replica) leaseFor(ctx context.Context, n *client.Node) (int64, error)
 		}
 	}
 	if lease.ended {
-		return 0, errExpired
+		return 0, keyspace.ErrExpired
 	}
 	return n.Lease, nil
 }
 
-func (r *v3Replica) forget(n *client.Node) bool {
+func (r *v3Replica) Forget(n *client.Node) bool {
 	if lease := r.tracked[n.Lease]; lease != nil {
 		lease.due = time.Time{}
 	}
@@ -164,7 +163,7 @@ func (r *v3Replica) forget(n *client.Node) bool {
 // follow makes a lease at the destination what it is at the source.
 func (r *v3Replica) follow(ctx context.Context, lease *trackedLease) error {
 	asked := time.Now()
-	there, err := r.to.timeToLive(ctx, lease.id) // first, in case both are one lease that is ending
+	there, err := r.to.TimeToLive(ctx, lease.id) // first, in case both are one lease that is ending
 	if err != nil {
 		return err
 	}
@@ -179,7 +178,7 @@ func (r *v3Replica) follow(ctx context.Context, lease *trackedLease) error {
 		return r.end(ctx, lease)
 	case there.TTL < 0:
 		lease.created, lease.lapsed = true, lease.lapsed || seen // also if the response gets lost
-		_, err = r.to.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: lease.id, TTL: source.GrantedTTL + 1})
+		_, err = r.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: lease.id, TTL: source.GrantedTTL + 1})
 		if err != nil && !errors.Is(err, rpctypes.ErrLeaseExist) {
 			return err
 		}
@@ -187,7 +186,7 @@ func (r *v3Replica) follow(ctx context.Context, lease *trackedLease) error {
 	default:
 		lease.isCopy, lease.granted = there.GrantedTTL > source.GrantedTTL, there.GrantedTTL
 		if lease.isCopy {
-			if there.TTL, err = r.to.keepAlive(ctx, lease.id); err != nil {
+			if there.TTL, err = r.keepAlive(ctx, lease.id); err != nil {
 				return err
 			}
 		}
@@ -205,13 +204,13 @@ func (r *v3Replica) original(ctx context.Context, lease *trackedLease,
 	if lease.standsFor != "" {
 		return r.originalOfStandIn(ctx, lease, there)
 	}
-	return r.source.timeToLive(ctx, lease.id)
+	return r.source.TimeToLive(ctx, lease.id)
 }
 
 // end revokes the copy of a lease whose original has ended.
 func (r *v3Replica) end(ctx context.Context, lease *trackedLease) error {
 	if lease.isCopy {
-		_, err := r.to.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: lease.id})
+		_, err := r.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: lease.id})
 		if err != nil && !client.IsRefusal(err) { // a refused one expires
 			return err
 		}
@@ -224,17 +223,17 @@ func (r *v3Replica) end(ctx context.Context, lease *trackedLease) error {
 const keepAlivePatience = 5 * time.Second
 
 // keepAlive renews a lease once, and returns its TTL: 0 if it has ended.
-func (v *V3) keepAlive(ctx context.Context, id int64) (int64, error) {
+func (r *v3Replica) keepAlive(ctx context.Context, id int64) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, keepAlivePatience)
 	defer cancel()
-	stream, err := v.leases.LeaseKeepAlive(ctx)
+	stream, err := r.leases.LeaseKeepAlive(ctx)
 	if err != nil {
 		return 0, err
 	}
 	_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: id}) // Recv has the reason for a failure
-	r, err := stream.Recv()
+	renewed, err := stream.Recv()
 	if err != nil {
 		return 0, v3conn.StreamError(err)
 	}
-	return r.TTL, nil
+	return renewed.TTL, nil
 }
