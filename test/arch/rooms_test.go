@@ -21,14 +21,15 @@ var rooms = map[string]map[string][]string{
 
 		"keycmd":    commandImports("job", "v3file"),
 		"treecmd":   commandImports("backupcmd", "keyfile", "replica", "spill", "undo", "v3file"),
-		"admincmd":  commandImports("keyfile", "migrate", "survey", "undo"),
+		"admincmd":  commandImports("account", "keyfile", "migrate", "survey", "undo"),
 		"backupcmd": commandImports("undo"),
 		"localcmd":  commandImports("bench"),
 
-		"session": {"console", "exit", "flags", "keyspace", "undo", "v3conn"},
+		"session": {"console", "exit", "flags", "account", "keyspace", "undo", "v3conn"},
 		"console": {"keyspace"},
 		"exit":    {"v3conn"},
 
+		"account":  {"keyspace", "v3conn"},
 		"bench":    {"flags"},
 		"etcdctl3": {"session"},
 		"keyfile":  {"spill"},

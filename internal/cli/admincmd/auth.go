@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"pando/client"
+	"pando/internal/cli/account"
 	"pando/internal/cli/console"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
@@ -16,7 +17,7 @@ import (
 // AuthEnable turns authentication on in one API.
 func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
 	if s.V3 { // v3 has no guest
-		return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c keyspace.Accounts) error {
+		return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c account.Registry) error {
 			return acknowledge(s.Console, c.EnableAuth(ctx), authEnabled)
 		})
 	}
@@ -67,7 +68,7 @@ func enableV2(ctx context.Context, s *session.Session, c *client.Client) error {
 
 // enableWithEtcdsGuest lets the server create a role guest that may do everything. Only a terminal
 // gets the note, because scripts expect etcd's output.
-func enableWithEtcdsGuest(ctx context.Context, con *console.Console, c keyspace.Accounts) error {
+func enableWithEtcdsGuest(ctx context.Context, con *console.Console, c account.Registry) error {
 	err := c.EnableAuth(ctx)
 	if err == nil && con.ErrIsTerminal() {
 		fmt.Fprintln(con.Err, "note: clients without a password have the role guest, which may read and write "+
@@ -77,7 +78,7 @@ func enableWithEtcdsGuest(ctx context.Context, con *console.Console, c keyspace.
 }
 
 // enableWithoutGuests switches v2's passwords on, and says what clients without a password may do.
-func enableWithoutGuests(ctx context.Context, con *console.Console, c keyspace.Accounts) error {
+func enableWithoutGuests(ctx context.Context, con *console.Console, c account.Registry) error {
 	enabled, err := c.AuthEnabled(ctx)
 	if err != nil {
 		return err
@@ -104,7 +105,7 @@ func enableWithoutGuests(ctx context.Context, con *console.Console, c keyspace.A
 
 // ensureGuest returns the permissions of the role guest. It creates a missing role without any
 // permission, because the server would create that role with all permissions.
-func ensureGuest(ctx context.Context, c keyspace.Accounts) (client.Grants, error) {
+func ensureGuest(ctx context.Context, c account.Registry) (client.Grants, error) {
 	guest, err := c.Role(ctx, "guest")
 	if !isNotFound(err) {
 		return guest.Permissions.KV, err
@@ -126,14 +127,14 @@ func isNotFound(err error) bool {
 
 // AuthDisable turns authentication off in one API.
 func AuthDisable(ctx context.Context, s *session.Session, words []string) error {
-	return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root}, func(c keyspace.Accounts) error {
+	return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root}, func(c account.Registry) error {
 		return acknowledge(s.Console, c.DisableAuth(ctx), "Authentication Disabled")
 	})
 }
 
 // AuthStatus prints whether authentication is on in one API.
 func AuthStatus(ctx context.Context, s *session.Session, words []string) error {
-	return withAccounts(ctx, s, words, session.Target{Auth: true}, func(c keyspace.Accounts) error {
+	return withAccounts(ctx, s, words, session.Target{Auth: true}, func(c account.Registry) error {
 		enabled, err := c.AuthEnabled(ctx)
 		if err != nil {
 			return err

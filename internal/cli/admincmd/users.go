@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"pando/client"
+	"pando/internal/cli/account"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
@@ -20,7 +21,7 @@ import (
 )
 
 // accountAction carries a command out for one user or role.
-type accountAction func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error
+type accountAction func(ctx context.Context, s *session.Session, c account.Registry, name string) error
 
 // OnUser returns the action of a command whose one argument is a user's name.
 func OnUser(do accountAction) session.Action { return named("username", do) }
@@ -34,19 +35,19 @@ func named(kind string, do accountAction) session.Action {
 			return exit.Usage("Please provide a " + kind)
 		}
 		return s.WithSpace(ctx, session.Target{}, func(space keyspace.Space) error {
-			return do(ctx, s, space.Accounts(), words[0])
+			return do(ctx, s, account.RegistryOf(space), words[0])
 		})
 	}
 }
 
 // withAccounts calls do with the users and roles, for a command that takes no arguments.
 func withAccounts(ctx context.Context, s *session.Session, words []string, at session.Target,
-	do func(keyspace.Accounts) error) error {
+	do func(account.Registry) error) error {
 	if err := noWords(words); err != nil {
 		return err
 	}
 	return s.WithSpace(ctx, at, func(space keyspace.Space) error {
-		return do(space.Accounts())
+		return do(account.RegistryOf(space))
 	})
 }
 
@@ -60,10 +61,10 @@ func acknowledge(con *console.Console, err error, line string) error {
 
 // list prints names, a line each. etcd's routes omit the names that begin with _, so those come from
 // the rules.
-func list(visible func(keyspace.Accounts, context.Context) ([]string, error),
+func list(visible func(account.Registry, context.Context) ([]string, error),
 	every func(*policy.Accounts) iter.Seq[string]) session.Action {
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		return withAccounts(ctx, s, words, session.Target{}, func(c keyspace.Accounts) error {
+		return withAccounts(ctx, s, words, session.Target{}, func(c account.Registry) error {
 			all, err := visible(c, ctx)
 			if err != nil {
 				return err
@@ -89,16 +90,16 @@ func list(visible func(keyspace.Accounts, context.Context) ([]string, error),
 
 // UserList prints the names of all users.
 func UserList(*flags.Set) session.Action {
-	return list(keyspace.Accounts.Users, func(a *policy.Accounts) iter.Seq[string] { return maps.Keys(a.Users) })
+	return list(account.Registry.Users, func(a *policy.Accounts) iter.Seq[string] { return maps.Keys(a.Users) })
 }
 
 // RoleList prints the names of all roles.
 func RoleList(*flags.Set) session.Action {
-	return list(keyspace.Accounts.Roles, func(a *policy.Accounts) iter.Seq[string] { return maps.Keys(a.Roles) })
+	return list(account.Registry.Roles, func(a *policy.Accounts) iter.Seq[string] { return maps.Keys(a.Roles) })
 }
 
 // UserGet prints a user's roles.
-func UserGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func UserGet(ctx context.Context, s *session.Session, c account.Registry, name string) error {
 	u, err := c.User(ctx, name)
 	if err != nil {
 		return err
@@ -111,7 +112,7 @@ func UserGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name 
 }
 
 // UserAdd creates a user, and asks for the password unless it follows the name.
-func UserAdd(ctx context.Context, s *session.Session, c keyspace.Accounts, given string) error {
+func UserAdd(ctx context.Context, s *session.Session, c account.Registry, given string) error {
 	name, password, complete := strings.Cut(given, ":")
 	if _, err := c.User(ctx, name); err == nil {
 		return exit.Usage("User " + name + " already exists")
@@ -131,7 +132,7 @@ func UserGrant(f *flags.Set) session.Action { return changeRoles(f, grantRoles) 
 // UserRevoke takes roles from a user.
 func UserRevoke(f *flags.Set) session.Action { return changeRoles(f, revokeRoles) }
 
-func grantRoles(ctx context.Context, s *session.Session, c keyspace.Accounts, name string, roles []string) error {
+func grantRoles(ctx context.Context, s *session.Session, c account.Registry, name string, roles []string) error {
 	if _, err := c.User(ctx, name); err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func grantRoles(ctx context.Context, s *session.Session, c keyspace.Accounts, na
 }
 
 // accountChange is an accountAction with the value of the command's flags.
-type accountChange[T any] func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string, value T) error
+type accountChange[T any] func(ctx context.Context, s *session.Session, c account.Registry, name string, value T) error
 
 func changeRoles(f *flags.Set, change accountChange[[]string]) session.Action {
 	var names []string
@@ -155,14 +156,14 @@ func changeRoles(f *flags.Set, change accountChange[[]string]) session.Action {
 		if len(names) == 0 {
 			return exit.Usage("No roles specified; please use `-roles`")
 		}
-		return OnUser(func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+		return OnUser(func(ctx context.Context, s *session.Session, c account.Registry, name string) error {
 			return change(ctx, s, c, name, names)
 		})(ctx, s, words)
 	}
 }
 
 // RoleGet prints the keys that a role may read and write.
-func RoleGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func RoleGet(ctx context.Context, s *session.Session, c account.Registry, name string) error {
 	r, err := c.Role(ctx, name)
 	if err != nil {
 		return err
@@ -181,7 +182,7 @@ func RoleGet(ctx context.Context, s *session.Session, c keyspace.Accounts, name 
 }
 
 // RoleAdd creates a role without any rights.
-func RoleAdd(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func RoleAdd(ctx context.Context, s *session.Session, c account.Registry, name string) error {
 	if _, err := c.Role(ctx, name); err == nil {
 		return exit.Usage("Role " + name + " already exists")
 	}
@@ -194,7 +195,7 @@ func RoleGrant(f *flags.Set) session.Action { return changeRights(f, grantRights
 // RoleRevoke takes rights from a role.
 func RoleRevoke(f *flags.Set) session.Action { return changeRights(f, revokeRights) }
 
-func grantRights(ctx context.Context, s *session.Session, c keyspace.Accounts, name string, asked rights) error {
+func grantRights(ctx context.Context, s *session.Session, c account.Registry, name string, asked rights) error {
 	if _, err := c.Role(ctx, name); err != nil {
 		return err
 	}
@@ -212,7 +213,7 @@ func changeRights(f *flags.Set, change accountChange[rights]) session.Action {
 		if err != nil {
 			return exit.Usage(err.Error())
 		}
-		return OnRole(func(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+		return OnRole(func(ctx context.Context, s *session.Session, c account.Registry, name string) error {
 			return change(ctx, s, c, name, asked)
 		})(ctx, s, words)
 	}

@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
+	"pando/internal/cli/account"
 	"pando/internal/cli/console"
-	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 	"pando/internal/cluster/start/enroll"
 	"pando/internal/security/policy"
@@ -38,10 +38,10 @@ type withdrawal struct {
 // v3Command is a command for the v3 API.
 type v3Command struct {
 	words []string
-	run   func(keyspace.Accounts) error
+	run   func(account.Registry) error
 }
 
-func (w withdrawal) run(ctx context.Context, s *session.Session, c keyspace.Accounts) error {
+func (w withdrawal) run(ctx context.Context, s *session.Session, c account.Registry) error {
 	rules, err := readRules(ctx, s, c)
 	if errors.Is(err, client.ErrNoAccessRoute) {
 		return w.runWithoutRules(ctx, s, c)
@@ -68,7 +68,7 @@ func (w withdrawal) run(ctx context.Context, s *session.Session, c keyspace.Acco
 }
 
 // runWithoutRules is run for etcd, and for a release before 1.14.0. Neither shows v3's users to v2's root.
-func (w withdrawal) runWithoutRules(ctx context.Context, s *session.Session, c keyspace.Accounts) error {
+func (w withdrawal) runWithoutRules(ctx context.Context, s *session.Session, c account.Registry) error {
 	selfManaged := false
 	if cfg := c.(*client.Client).Config(); cfg.TLS != nil {
 		_, err := enroll.CertificatesAt(cfg.Endpoints, cfg.TLS).Holders(ctx)
@@ -83,8 +83,8 @@ func (w withdrawal) runWithoutRules(ctx context.Context, s *session.Session, c k
 }
 
 // changeV3 runs the commands with the caller's login.
-func (w withdrawal) changeV3(ctx context.Context, s *session.Session, c keyspace.Accounts, commands []v3Command) error {
-	failure := withV3(s, c, func(v3 keyspace.Accounts) error {
+func (w withdrawal) changeV3(ctx context.Context, s *session.Session, c account.Registry, commands []v3Command) error {
+	failure := withV3(s, c, func(v3 account.Registry) error {
 		for _, command := range commands {
 			if err := command.run(v3); err != nil {
 				return err
@@ -105,13 +105,13 @@ func (w withdrawal) changeV3(ctx context.Context, s *session.Session, c keyspace
 }
 
 // withV3 calls do with v3's accounts in the cluster of v2's accounts.
-func withV3(s *session.Session, v2 keyspace.Accounts, do func(keyspace.Accounts) error) error {
+func withV3(s *session.Session, v2 account.Registry, do func(account.Registry) error) error {
 	space, err := s.V3Space(v2.(*client.Client))
 	if err != nil {
 		return err
 	}
 	defer space.Close()
-	return do(space.Accounts())
+	return do(account.RegistryOf(space))
 }
 
 func spellOut(commands []v3Command) string {
@@ -124,7 +124,7 @@ func spellOut(commands []v3Command) string {
 
 // readRules returns the users and roles of both APIs. The rules are empty after an error, and if the
 // command concerns only its own API.
-func readRules(ctx context.Context, s *session.Session, accounts keyspace.Accounts) (*policy.Rules, error) {
+func readRules(ctx context.Context, s *session.Session, accounts account.Registry) (*policy.Rules, error) {
 	rules := new(policy.Rules)
 	c, isV2 := accounts.(*client.Client)
 	if !isV2 || s.Etcdctl {
@@ -144,8 +144,8 @@ func hasRole(a *policy.Accounts, name string) bool {
 }
 
 // UserRemove removes a user.
-func UserRemove(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
-	remove := func(c keyspace.Accounts) error { return c.RemoveUser(ctx, name) }
+func UserRemove(ctx context.Context, s *session.Session, c account.Registry, name string) error {
+	remove := func(c account.Registry) error { return c.RemoveUser(ctx, name) }
 	return withdrawal{
 		change: func(*policy.Rules) error { return remove(c) },
 		inV2:   func(r *policy.Rules) bool { return hasUser(&r.V2, name) },
@@ -159,7 +159,7 @@ func UserRemove(ctx context.Context, s *session.Session, c keyspace.Accounts, na
 	}.run(ctx, s, c)
 }
 
-func revokeRoles(ctx context.Context, s *session.Session, c keyspace.Accounts, name string, roles []string) error {
+func revokeRoles(ctx context.Context, s *session.Session, c account.Registry, name string, roles []string) error {
 	// The roles that only v3 has given are no mistake, if the command changes v3 too.
 	forV2 := func(r *policy.Rules) []string {
 		return slices.DeleteFunc(slices.Clone(roles), func(role string) bool {
@@ -179,7 +179,7 @@ func revokeRoles(ctx context.Context, s *session.Session, c keyspace.Accounts, n
 			if len(held) == 0 {
 				return nil
 			}
-			revoke := func(v3 keyspace.Accounts) error { return v3.RevokeUser(ctx, name, held) }
+			revoke := func(v3 account.Registry) error { return v3.RevokeUser(ctx, name, held) }
 			return []v3Command{{[]string{"user", "revoke", name, "--roles", strings.Join(held, ",")}, revoke}}
 		},
 		done: "User " + name + " updated",
@@ -193,8 +193,8 @@ func common[T ~string](some []string, list []T) []string {
 
 // RoleRemove removes a role. v2 would give the next role of that name to the same users, so they lose
 // the role first.
-func RoleRemove(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
-	remove := func(c keyspace.Accounts) error { return c.RemoveRole(ctx, name) }
+func RoleRemove(ctx context.Context, s *session.Session, c account.Registry, name string) error {
+	remove := func(c account.Registry) error { return c.RemoveRole(ctx, name) }
 	return withdrawal{
 		change: func(r *policy.Rules) error {
 			for user, roles := range r.V2.Users {
@@ -218,7 +218,7 @@ func RoleRemove(ctx context.Context, s *session.Session, c keyspace.Accounts, na
 	}.run(ctx, s, c)
 }
 
-func revokeRights(ctx context.Context, s *session.Session, c keyspace.Accounts, name string, asked rights) error {
+func revokeRights(ctx context.Context, s *session.Session, c account.Registry, name string, asked rights) error {
 	// `pando cert` grants v2's directory /P together with /P/*. A TTL on /P would remove all of its keys.
 	patternsInV2 := func(r *policy.Rules) []string {
 		if dir, isDir := strings.CutSuffix(asked.pattern, "/*"); isDir && dir != "" && r.SelfManaged {
@@ -238,7 +238,7 @@ func revokeRights(ctx context.Context, s *session.Session, c keyspace.Accounts, 
 			// v2's pattern stands for v3's prefix both with and without the first slash.
 			for _, pattern := range []string{asked.pattern, strings.TrimPrefix(asked.pattern, "/")} {
 				if asked.anyIn(r.V3.Roles[name], pattern) {
-					revoke := func(v3 keyspace.Accounts) error { return v3.RevokeRole(ctx, name, asked.to(pattern)) }
+					revoke := func(v3 account.Registry) error { return v3.RevokeRole(ctx, name, asked.to(pattern)) }
 					commands = append(commands, v3Command{[]string{"role", "revoke", name, "--path", pattern, asked.flag()}, revoke})
 				}
 			}
@@ -249,7 +249,7 @@ func revokeRights(ctx context.Context, s *session.Session, c keyspace.Accounts, 
 }
 
 // UserPasswd asks for a user's new password, and sets it.
-func UserPasswd(ctx context.Context, s *session.Session, c keyspace.Accounts, name string) error {
+func UserPasswd(ctx context.Context, s *session.Session, c account.Registry, name string) error {
 	if _, err := c.User(ctx, name); err != nil {
 		return err
 	}
@@ -257,7 +257,7 @@ func UserPasswd(ctx context.Context, s *session.Session, c keyspace.Accounts, na
 	if err != nil {
 		return fmt.Errorf("Error reading password: %w", err)
 	}
-	set := func(c keyspace.Accounts) error { return c.SetPassword(ctx, name, password) }
+	set := func(c account.Registry) error { return c.SetPassword(ctx, name, password) }
 	return withdrawal{
 		change: func(*policy.Rules) error { return set(c) },
 		inV2:   func(*policy.Rules) bool { return true },
@@ -276,7 +276,7 @@ func UserPasswd(ctx context.Context, s *session.Session, c keyspace.Accounts, na
 
 // oldPasswordOpensV3 reports whether callers who change their own password use it in v3 too. It
 // cannot know another user's password, so it prints a note then.
-func oldPasswordOpensV3(ctx context.Context, s *session.Session, c keyspace.Accounts, r *policy.Rules, name string) bool {
+func oldPasswordOpensV3(ctx context.Context, s *session.Session, c account.Registry, r *policy.Rules, name string) bool {
 	if !r.V3.Passwords {
 		return false
 	}
@@ -284,7 +284,7 @@ func oldPasswordOpensV3(ctx context.Context, s *session.Session, c keyspace.Acco
 		fmt.Fprintf(s.Err, "note: v3's user %s keeps its own password, which `pando --v3 user passwd` changes\n", s.OneLine(name))
 		return false
 	}
-	err := withV3(s, c, func(v3 keyspace.Accounts) error {
+	err := withV3(s, c, func(v3 account.Registry) error {
 		_, err := v3.User(ctx, name)
 		return err
 	})

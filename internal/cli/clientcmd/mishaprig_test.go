@@ -26,6 +26,7 @@ import (
 
 	"pando/client"
 	"pando/internal/backup"
+	"pando/internal/cli/account"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
@@ -56,7 +57,7 @@ func startStage(t *testing.T, m mishap) (s stage) {
 		s.blank = server.Start(t, o)
 	}
 	for _, v3 := range []bool{false, true} {
-		a := clitest.SpaceOf(t, s.server, v3, "root").Accounts()
+		a := account.RegistryOf(clitest.SpaceOf(t, s.server, v3, "root"))
 		must.Succeed(t, a.AddUser(ctx, "root", "pw"), a.AddUser(ctx, "dev", "pw"), a.AddRole(ctx, "guest"),
 			a.AddRole(ctx, "dev"), a.GrantRole(ctx, "dev", client.Grants{Read: []string{"/*"}}),
 			a.GrantUser(ctx, "dev", []string{"dev"}))
@@ -100,7 +101,7 @@ func (tr *trial) writeFile(name, text string) {
 func (tr *trial) setUp() {
 	tr.dir, tr.root = tr.TempDir(), clitest.SpaceOf(tr.T, tr.server, tr.v3, "root")
 	tr.vars = map[string]string{"D": "/" + tr.id, "N": tr.id, "V": cmp.Or(tr.value, "text")}
-	a, ctx := tr.root.Accounts(), tr.Context()
+	a, ctx := account.RegistryOf(tr.root), tr.Context()
 	switch tr.about {
 	case keys:
 		tr.fill(tr.root)
@@ -134,7 +135,7 @@ func (tr *trial) fill(space keyspace.Space) {
 	}
 	if tr.login == "dev:pw" { // enough to begin most jobs, and to finish few
 		some := client.Grants{Write: strings.Fields(tr.expand("$D/dst* $D/src/sub* $D/old/a"))}
-		must.Succeed(tr, space.Accounts().GrantRole(tr.Context(), "dev", some))
+		must.Succeed(tr, account.RegistryOf(space).GrantRole(tr.Context(), "dev", some))
 	}
 }
 
@@ -151,7 +152,9 @@ func (tr *trial) removeValue() {
 	tr.vars["I"] = fmt.Sprint(r.Node.ModifiedIndex)
 }
 
-func (tr *trial) disableAuth() { must.Succeed(tr, tr.root.Accounts().DisableAuth(tr.Context())) }
+func (tr *trial) disableAuth() {
+	must.Succeed(tr, account.RegistryOf(tr.root).DisableAuth(tr.Context()))
+}
 
 func (tr *trial) addLearner() {
 	cluster := pb.NewClusterClient(clitest.SpaceOf(tr.T, tr.server, true, "root").(*keyspace.V3))
@@ -274,10 +277,10 @@ func (tr *trial) observe(s *server.Server) facts {
 		tr.observeFiles(all)
 	case accounts:
 		for _, suffix := range []string{"", "-new"} {
-			if u, err := space.Accounts().User(ctx, tr.id+suffix); err == nil {
+			if u, err := account.RegistryOf(space).User(ctx, tr.id+suffix); err == nil {
 				all["user"+suffix] = "[" + strings.Join(u.Roles, ",") + "]"
 			}
-			if r, err := space.Accounts().Role(ctx, tr.id+suffix); err == nil {
+			if r, err := account.RegistryOf(space).Role(ctx, tr.id+suffix); err == nil {
 				all["role"+suffix] = "[" + strings.Join(r.Permissions.KV.Read, ",") + "]"
 			}
 		}
@@ -287,7 +290,7 @@ func (tr *trial) observe(s *server.Server) facts {
 		}
 	case settings:
 		shares, err := v2.Shares(ctx)
-		enabled, authErr := space.Accounts().AuthEnabled(ctx)
+		enabled, authErr := account.RegistryOf(space).AuthEnabled(ctx)
 		must.Succeed(tr, err, authErr)
 		all["shared"], all["auth"] = fmt.Sprint(len(shares) > 0), fmt.Sprint(enabled)
 	case members:

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"pando/client"
+	"pando/internal/cli/account"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
@@ -23,7 +24,7 @@ func startRestricted(t *testing.T, v3 bool) *server.Server {
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--bcrypt-cost=4", "--enable-v3"}})
 	ctx, rights := t.Context(), []string{"/app/*", "/_locks/job*"}
 	for _, inV3 := range []bool{false, true} {
-		accounts := clitest.SpaceOf(t, s, inV3, "root").Accounts()
+		accounts := account.RegistryOf(clitest.SpaceOf(t, s, inV3, "root"))
 		must.Succeed(t, accounts.AddUser(ctx, "root", "pw"))
 		must.Succeed(t, accounts.AddRole(ctx, "guest"))
 		if inV3 == v3 {

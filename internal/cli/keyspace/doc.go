@@ -28,5 +28,4 @@
 //	v3write.go     its batches
 //	v3watch.go     its watches
 //	v3lease.go     leases for TTLs
-//	v3users.go     its users and roles
 package keyspace

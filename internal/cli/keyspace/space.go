@@ -32,9 +32,6 @@ type Space interface {
 	Atomically(ctx context.Context, writes []Write, o WriteOptions) error
 	// Follow calls tell for each event, until ctx ends, tell fails or the server refuses.
 	Follow(ctx context.Context, key string, o FollowOptions, tell func(*client.Response) error) error
-
-	// Accounts are the users and roles of this API.
-	Accounts() Accounts
 }
 
 // Nodes is a stream that ends at its first error. It can be read more than once.
@@ -158,28 +155,6 @@ func IsWrongKind(err error) bool {
 
 // ErrGap is part of the error after which a mirror has to compare both sides again.
 var ErrGap = errors.New("changes were missed")
-
-// Accounts are users and roles, with the methods of client.Client.
-type Accounts interface {
-	Users(ctx context.Context) ([]string, error)
-	User(ctx context.Context, name string) (client.User, error)
-	AddUser(ctx context.Context, name, password string) error
-	SetPassword(ctx context.Context, name, password string) error
-	GrantUser(ctx context.Context, name string, roles []string) error
-	RevokeUser(ctx context.Context, name string, roles []string) error
-	RemoveUser(ctx context.Context, name string) error
-
-	Roles(ctx context.Context) ([]string, error)
-	Role(ctx context.Context, name string) (client.Role, error)
-	AddRole(ctx context.Context, name string) error
-	GrantRole(ctx context.Context, name string, more client.Grants) error
-	RevokeRole(ctx context.Context, name string, less client.Grants) error
-	RemoveRole(ctx context.Context, name string) error
-
-	AuthEnabled(ctx context.Context) (bool, error)
-	EnableAuth(ctx context.Context) error
-	DisableAuth(ctx context.Context) error
-}
 
 // IsRemoval reports whether an event says that its node is gone.
 func IsRemoval(event *client.Response) bool {

@@ -28,9 +28,6 @@ type V2 struct {
 // Flat implements Space, as the other exported methods do.
 func (*V2) Flat() bool { return false }
 
-// Accounts implements Space.
-func (v *V2) Accounts() Accounts { return v.Client }
-
 // Get implements Space.
 func (v *V2) Get(ctx context.Context, key string, o client.GetOptions) (*client.Response, error) {
 	if v.At == (client.At{}) {

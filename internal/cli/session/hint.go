@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"pando/client"
+	"pando/internal/cli/account"
 	"pando/internal/cli/keyspace"
 	"pando/internal/network/endpoint"
 )
@@ -127,7 +128,7 @@ func isV3Open(ctx context.Context, cfg client.Config) bool {
 		return false
 	}
 	defer space.Close()
-	enabled, err := space.Accounts().AuthEnabled(ctx)
+	enabled, err := account.RegistryOf(space).AuthEnabled(ctx)
 	return err == nil && !enabled
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/internal/cli/account"
 	"pando/test/harness/clitest"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -61,7 +62,7 @@ func TestASurplusDirectoryWithAHiddenKeyStays(t *testing.T) {
 
 	s = server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
 	clitest.Run(t, s, fill...)
-	accounts := clitest.SpaceOf(t, s, false, "root").Accounts()
+	accounts := account.RegistryOf(clitest.SpaceOf(t, s, false, "root"))
 	addUser(t, accounts, "app", "/app/*")
 	enableAuth(t, accounts)
 	file := clitest.Saved(t, `{"a": 1}`)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/internal/cli/account"
 	"pando/test/harness/clitest"
 	"pando/test/harness/server"
 )
@@ -32,7 +33,7 @@ func TestATeamReviewsAndUndoesItsOwnDirectory(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
 	first := server.Put(t, s.Endpoint, "/flags/pay/a", "0").Node.ModifiedIndex
-	accounts := clitest.SpaceOf(t, s, false, "root").Accounts()
+	accounts := account.RegistryOf(clitest.SpaceOf(t, s, false, "root"))
 	addUser(t, accounts, "pay", "/flags/pay/*")
 	enableAuth(t, accounts)
 	file := clitest.Saved(t, `{"_comment":"ours","_notes":{"by":"us"},"a":1}`)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"pando/client"
-	"pando/internal/cli/keyspace"
+	"pando/internal/cli/account"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
@@ -62,7 +62,7 @@ func TestASharedKeyKeepsItsExpiryForARestrictedUser(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
 	clitest.Run(t, s, "share /s", "set --v3 --ttl 10m /s/_lease 1", "set --v3 --ttl 10m /s/lease 1", "set --ttl 20m /s/_ttl 1")
-	v2, v3 := clitest.SpaceOf(t, s, false, "root").Accounts(), clitest.SpaceOf(t, s, true, "root").Accounts()
+	v2, v3 := account.RegistryOf(clitest.SpaceOf(t, s, false, "root")), account.RegistryOf(clitest.SpaceOf(t, s, true, "root"))
 	addUser(t, v2, "both", "/s/*")
 	addUser(t, v3, "both", "/s/*")
 	addUser(t, v2, "only2", "/s/*")
@@ -76,7 +76,7 @@ func TestASharedKeyKeepsItsExpiryForARestrictedUser(t *testing.T) {
 }
 
 // addUser adds a user with the password "pw", who may read and write what a pattern covers.
-func addUser(t *testing.T, accounts keyspace.Accounts, name, pattern string) {
+func addUser(t *testing.T, accounts account.Registry, name, pattern string) {
 	t.Helper()
 	ctx, rights := t.Context(), []string{pattern}
 	must.Succeed(t, accounts.AddRole(ctx, name))
@@ -85,7 +85,7 @@ func addUser(t *testing.T, accounts keyspace.Accounts, name, pattern string) {
 	must.Succeed(t, accounts.GrantUser(ctx, name, []string{name}))
 }
 
-func enableAuth(t *testing.T, apis ...keyspace.Accounts) {
+func enableAuth(t *testing.T, apis ...account.Registry) {
 	t.Helper()
 	for _, accounts := range apis {
 		must.Succeed(t, accounts.AddUser(t.Context(), "root", "pw"))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"pando/internal/cli/account"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
 )
@@ -16,8 +17,8 @@ func TestMistakesEndEveryCommand(t *testing.T) {
 	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4", "--enable-v3"}})
 	for _, api := range []string{"v2", "v3"} {
 		space := bothAPIs(t, s, "root")[api]
-		must.Succeed(t, space.Accounts().AddUser(t.Context(), "root", "pw"))
-		must.Succeed(t, space.Accounts().EnableAuth(t.Context()))
+		must.Succeed(t, account.RegistryOf(space).AddUser(t.Context(), "root", "pw"))
+		must.Succeed(t, account.RegistryOf(space).EnableAuth(t.Context()))
 	}
 	site := func(status int) string {
 		l, address := overTCP(t, s).listen()

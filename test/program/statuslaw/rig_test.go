@@ -18,6 +18,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/client"
+	"pando/internal/cli/account"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
@@ -49,7 +50,7 @@ func (s *stage) replaceServer() {
 	s.tap, s.left = startTap(t, strings.TrimPrefix(s.server.Endpoint, "http://")), attemptsPerServer
 	s.v2 = clitest.SpaceOf(t, s.server, false, "root").(*keyspace.V2)
 	s.v3 = clitest.SpaceOf(t, s.server, true, "root").(*keyspace.V3)
-	for _, accounts := range []keyspace.Accounts{s.v2.Accounts(), s.v3.Accounts()} {
+	for _, accounts := range []account.Registry{account.RegistryOf(s.v2), account.RegistryOf(s.v3)} {
 		must.Succeed(t, accounts.AddUser(t.Context(), "root", "pw"), accounts.AddRole(t.Context(), "dev"))
 		must.Succeed(t, accounts.EnableAuth(t.Context()))
 	}
@@ -91,7 +92,7 @@ func (s *stage) newAttempt(random *rand.Rand, command string, v3 bool) *attempt 
 		a.space = s.v3
 	}
 	if command == "auth enable" {
-		must.Succeed(s.t, a.space.Accounts().DisableAuth(s.t.Context()))
+		must.Succeed(s.t, account.RegistryOf(a.space).DisableAuth(s.t.Context()))
 	}
 	if strings.HasPrefix(command, "member ") || strings.HasPrefix(command, "auth ") { // the quorum or the passwords may go
 		s.left = 0
@@ -117,7 +118,7 @@ func (a *attempt) hasFlag(name string) bool { return slices.Contains(a.args(), n
 // Only a PATH begins with a slash, so a word in the place of a file stays in the working directory.
 func (a *attempt) draw(kind string) word {
 	name := fmt.Sprintf("w%08x", a.random.Uint32())
-	w, accounts, ctx := word{kind, name, name}, a.space.Accounts(), a.t.Context()
+	w, accounts, ctx := word{kind, name, name}, account.RegistryOf(a.space), a.t.Context()
 	switch kind {
 	case "NEW", "VALUE":
 	case "PATH":
@@ -262,7 +263,7 @@ func (a *attempt) observeKeys(all facts, api string, space keyspace.Space) {
 }
 
 func (a *attempt) observeAccounts(all facts) {
-	accounts, ctx := a.space.Accounts(), a.t.Context()
+	accounts, ctx := account.RegistryOf(a.space), a.t.Context()
 	enabled, err := accounts.AuthEnabled(ctx)
 	users, usersErr := accounts.Users(ctx)
 	roles, rolesErr := accounts.Roles(ctx)

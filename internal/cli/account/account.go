@@ -1,4 +1,6 @@
-package keyspace
+// Package account lets the command-line client work on the users and roles of either API through one
+// interface. Package client has the v2 side, and this package the v3 side.
+package account
 
 import (
 	"context"
@@ -10,10 +12,45 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pando/client"
+	"pando/internal/cli/keyspace"
 	"pando/internal/cli/v3conn"
 )
+
+// Registry has users and roles, with the methods of client.Client.
+type Registry interface {
+	Users(ctx context.Context) ([]string, error)
+	User(ctx context.Context, name string) (client.User, error)
+	AddUser(ctx context.Context, name, password string) error
+	SetPassword(ctx context.Context, name, password string) error
+	GrantUser(ctx context.Context, name string, roles []string) error
+	RevokeUser(ctx context.Context, name string, roles []string) error
+	RemoveUser(ctx context.Context, name string) error
+
+	Roles(ctx context.Context) ([]string, error)
+	Role(ctx context.Context, name string) (client.Role, error)
+	AddRole(ctx context.Context, name string) error
+	GrantRole(ctx context.Context, name string, more client.Grants) error
+	RevokeRole(ctx context.Context, name string, less client.Grants) error
+	RemoveRole(ctx context.Context, name string) error
+
+	AuthEnabled(ctx context.Context) (bool, error)
+	EnableAuth(ctx context.Context) error
+	DisableAuth(ctx context.Context) error
+}
+
+// RegistryOf returns the users and roles of a space's API.
+func RegistryOf(space keyspace.Space) Registry {
+	if v3, ok := space.(*keyspace.V3); ok {
+		return v3Accounts{pb.NewAuthClient(v3)}
+	}
+	return space.(*keyspace.V2).Client
+}
+
+// noEnd is the lowest key, and as the end of a range it means that the range has no end.
+const noEnd = "\x00"
 
 // rootName is the user and the role that may do everything.
 const rootName = "root"
@@ -22,9 +59,6 @@ var errNoPassword = errors.New("the password is empty")
 
 // v3Accounts shows the ranges of v3's roles as v2's patterns.
 type v3Accounts struct{ auth pb.AuthClient }
-
-// Accounts implements Space.
-func (v *V3) Accounts() Accounts { return v3Accounts{pb.NewAuthClient(v)} }
 
 func (a v3Accounts) Users(ctx context.Context) ([]string, error) {
 	r, err := a.auth.UserList(ctx, &pb.AuthUserListRequest{})
@@ -113,15 +147,15 @@ func patternOf(p *authpb.Permission) string {
 	from, end := string(p.Key), string(p.RangeEnd)
 	switch {
 	case end == "":
-		return Printable(from)
+		return keyspace.Printable(from)
 	case from <= noEnd && end == noEnd:
 		return "*"
-	case end == prefixEnd(from):
-		return Printable(from) + "*"
+	case end == clientv3.GetPrefixRangeEnd(from):
+		return keyspace.Printable(from) + "*"
 	case end == noEnd:
-		return "[" + Printable(from) + ", ...)"
+		return "[" + keyspace.Printable(from) + ", ...)"
 	}
-	return "[" + Printable(from) + ", " + Printable(end) + ")"
+	return "[" + keyspace.Printable(from) + ", " + keyspace.Printable(end) + ")"
 }
 
 func (a v3Accounts) Role(ctx context.Context, name string) (client.Role, error) {
@@ -182,16 +216,16 @@ func (a v3Accounts) changeRole(ctx context.Context, name string, g client.Grants
 
 // permissionFor returns the range of a pattern, and the rights that a role has to it.
 func permissionFor(pattern string, granted []*authpb.Permission) (p *authpb.Permission, read, write bool) {
-	s := span{from: pattern}
+	from, end := pattern, ""
 	if prefix, ok := strings.CutSuffix(pattern, "*"); ok {
-		s = prefixSpan(prefix)
+		from, end = max(prefix, noEnd), clientv3.GetPrefixRangeEnd(prefix)
 	}
 	for _, p := range granted {
-		if patternOf(p) == pattern || s == (span{string(p.Key), string(p.RangeEnd)}) {
+		if patternOf(p) == pattern || (string(p.Key) == from && string(p.RangeEnd) == end) {
 			return p, p.PermType != authpb.Permission_WRITE, p.PermType != authpb.Permission_READ
 		}
 	}
-	return &authpb.Permission{Key: []byte(s.from), RangeEnd: []byte(s.end)}, false, false
+	return &authpb.Permission{Key: []byte(from), RangeEnd: []byte(end)}, false, false
 }
 
 func (a v3Accounts) setRights(ctx context.Context, role string, p *authpb.Permission, read, write bool) error {
