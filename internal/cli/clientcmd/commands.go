@@ -122,7 +122,7 @@ func treeCommands() []*command {
 			example: "pando lock backup -- ./backup.sh\npando lock --timeout 5 backup -- ./backup.sh    # exit 124: somebody else has it\n" +
 				"pando ls /_locks/backup                         # the holder, and those who wait"},
 		{name: "elect", words: "KEY VALUE [-- COMMAND ...]", about: "lead while a command runs, or until Ctrl-C", define: keycmd.Elect, rest: 2, long: true,
-			rules:   []rule{excludes("--listen", "VALUE", "--ttl")},
+			rules:   []rule{excludes("--listen", "VALUE", "--ttl", "--timeout")},
 			example: "pando elect /service/leader \"$(uname -n)\" -- ./serve\npando elect --listen /service/leader"},
 		{name: "mirror", words: "SOURCE DESTINATION", about: "copy a directory and its changes to another cluster; removals need --prune", define: treecmd.Mirror, v3: true, long: true, endless: true,
 			rules:   []rule{needs("--prune", "--force")},

@@ -15,8 +15,9 @@ import (
 
 // Elect becomes the leader and runs a program, or with --listen prints who leads.
 func Elect(f *flags.Set) session.Action {
-	ttl := leaseTTL
+	ttl, patience := leaseTTL, flags.Duration(0)
 	f.Var(&ttl, "ttl", "`Seconds` after which a leader that has died is no longer one.")
+	f.Var(&patience, "timeout", "`Seconds` to wait for the lead, then exit 124. 0: as long as it takes.")
 	listen := f.Bool("listen", false, "Print who leads, now and after each change.")
 	return func(ctx context.Context, s *session.Session, words []string) error {
 		if len(words) == 0 || !*listen && len(words) < 2 || time.Duration(ttl) < time.Second {
@@ -32,9 +33,11 @@ func Elect(f *flags.Set) session.Action {
 		if *listen {
 			return followLeader(ctx, s, c, endpoint.KeyName(words[0]))
 		}
-		l, err := c.Elect(ctx, words[0], words[1], time.Duration(ttl))
+		l, err := awaitTurn(ctx, patience, "the leader's key", func(ctx context.Context) (*client.Lock, error) {
+			return c.Elect(ctx, words[0], words[1], time.Duration(ttl))
+		})
 		if err != nil {
-			return unreachable(err)
+			return err
 		}
 		defer unlock(s, l)
 		if len(words) == 2 {

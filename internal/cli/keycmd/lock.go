@@ -37,17 +37,11 @@ func Lock(f *flags.Set) session.Action {
 		if err != nil {
 			return unreachable(err)
 		}
-		waiting, cancel := ctx, context.CancelFunc(func() {})
-		if patience > 0 {
-			waiting, cancel = context.WithTimeoutCause(ctx, time.Duration(patience), errTimeout)
-		}
-		defer cancel()
-		l, err := c.Lock(waiting, words[0], client.LockOptions{TTL: time.Duration(ttl), Holders: *holders})
-		switch {
-		case errors.Is(err, errTimeout) && !v3conn.Unavailable(err):
-			return &exit.Error{Status: statusNotInTime, Text: exit.Prefix + "the lock was not free in time"}
-		case err != nil:
-			return unreachable(err)
+		l, err := awaitTurn(ctx, patience, "the lock", func(ctx context.Context) (*client.Lock, error) {
+			return c.Lock(ctx, words[0], client.LockOptions{TTL: time.Duration(ttl), Holders: *holders})
+		})
+		if err != nil {
+			return err
 		}
 		defer unlock(s, l)
 		if len(words) == 1 {
@@ -58,6 +52,22 @@ func Lock(f *flags.Set) session.Action {
 }
 
 var errTimeout = errors.New("--timeout has passed")
+
+// awaitTurn calls take, which waits behind rivals, for at most patience. 0 is no limit.
+func awaitTurn(ctx context.Context, patience flags.Duration, what string,
+	take func(context.Context) (*client.Lock, error)) (*client.Lock, error) {
+	if patience > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, time.Duration(patience), errTimeout)
+		defer cancel()
+	}
+	l, err := take(ctx)
+	late := errors.Is(err, errTimeout) || errors.Is(err, session.ErrTotalTimeout)
+	if late && !v3conn.Unavailable(err) {
+		return nil, &exit.Error{Status: statusNotInTime, Text: exit.Prefix + what + " was not free in time"}
+	}
+	return l, unreachable(err)
+}
 
 func unreachable(err error) error {
 	var known *exit.Error
