@@ -174,10 +174,7 @@ func (o *Options) check() error {
 // numbers are the process ids in a list; none in "".
 func numbers(list string) ([]int, error) {
 	var all []int
-	for s := range strings.SplitSeq(list, ",") {
-		if list == "" {
-			break
-		}
+	for _, s := range config.SplitList(list) {
 		n, err := strconv.Atoi(s)
 		if err != nil || n <= 0 {
 			return nil, fmt.Errorf("--pid %s: want the number of a process", s)

@@ -2,12 +2,12 @@ package localcmd
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log"
 	"net"
 	"net/http"
@@ -194,43 +194,15 @@ func (c *localCluster) member(ctx context.Context, self string, i int, out *log.
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	readErr := eachLine(output, func(line string) {
-		if ctx.Err() != nil && strings.Contains(line, " WARN ") {
-			return // members that stop at the same time miss each other
+	// A line that is longer than the buffer continues in the next line of the output.
+	for lines := bufio.NewReaderSize(output, 1<<20); ; {
+		line, _, err := lines.ReadLine()
+		if err != nil { // the member has closed its output
+			return cmd.Wait()
 		}
-		out.Print(c.name(i) + " | " + line)
-	})
-	return errors.Join(readErr, cmd.Wait())
-}
-
-// longestLine is how many bytes of a line of a member's log are shown.
-const longestLine = 1 << 20
-
-// eachLine hands on each line until the end. A line beyond longestLine is cut, and its end says so.
-func eachLine(from io.Reader, line func(string)) error {
-	r := bufio.NewReader(from)
-	var text []byte
-	left := 0 // bytes that were cut off
-	for {
-		part, err := r.ReadSlice('\n')
-		whole := strings.TrimRight(string(part), "\r\n")
-		keep := min(len(whole), longestLine-len(text))
-		text, left = append(text, whole[:keep]...), left+len(whole)-keep
-		if errors.Is(err, bufio.ErrBufferFull) {
-			continue
+		// Members that stop at the same time miss each other, and warn of it.
+		if ctx.Err() == nil || !bytes.Contains(line, []byte(" WARN ")) {
+			out.Printf("%s | %s", c.name(i), line)
 		}
-		if left > 0 {
-			text = fmt.Appendf(text, "... (cut: %d more bytes)", left)
-		}
-		if len(text) > 0 || err == nil {
-			line(string(text))
-		}
-		switch {
-		case errors.Is(err, io.EOF), errors.Is(err, os.ErrClosed):
-			return nil
-		case err != nil:
-			return err
-		}
-		text, left = text[:0], 0
 	}
 }
