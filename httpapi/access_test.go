@@ -13,10 +13,12 @@ import (
 	"testing"
 
 	"github.com/go-chi/chi/v5"
+	"go.etcd.io/etcd/api/v3/authpb"
 
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
 	"pando/internal/security/access"
+	"pando/internal/security/policy"
 	"pando/raft"
 	"pando/snapshot"
 	"pando/store"
@@ -33,6 +35,11 @@ func (*usersV3) Revision() uint64                    { return 1 }
 func (*usersV3) IsRoot(name string) bool             { return name == "root" }
 func (*usersV3) Exists(string) bool                  { return true }
 func (*usersV3) HasPassword(_, password string) bool { return password == "v3" }
+
+// noRecords has no users or roles of v3 to show.
+type noRecords struct{ policy.RecordsV3 }
+
+func (noRecords) All() ([]*authpb.User, []*authpb.Role) { return nil, nil }
 
 // unchanging carries out no command, so that each request meets the same state.
 type unchanging struct{ httpapi.Server }
@@ -61,7 +68,7 @@ func mayRequest(p access.Passwords, login, request string) bool {
 	case is(`/v2/auth`):
 		return root2 || root3 && !p.V2
 	}
-	return root2 || root3 || !is(`/v2/(members|shares|snapshot|stats/directories)`)
+	return root2 || root3 || !is(`/v2/(access|members|shares|snapshot|stats/directories)`)
 }
 
 // withAllRoutes returns a server with those passwords and every optional route.
@@ -71,8 +78,10 @@ func withAllRoutes(t *testing.T, p access.Passwords) *apitest.Rig {
 		g.As("root:rpw", "DELETE", "/v2/auth/enable", "")
 	}
 	s := unchanging{g.Member}
+	guard := access.New(access.Options{Member: s, V2: g.Users, V3: &usersV3{p.V3}})
 	g.Handler = httpapi.New(s, httpapi.Options{
-		Guard:      access.New(access.Options{Member: s, V2: g.Users, V3: &usersV3{p.V3}}),
+		Guard:      guard,
+		Policy:     policy.New(policy.Options{Member: s, Guard: guard, V2: g.Users, RecordsV3: noRecords{}, OffersV3: func() bool { return true }}),
 		Statistics: &apitest.Statistics{Store: g.Store}, Directories: func() any { return nil }, Self: &httpapi.Self{}, Pprof: true,
 		Metrics: http.NotFoundHandler(), Page: http.NotFoundHandler(),
 		SetLogLevel: func(string) bool { return true },
