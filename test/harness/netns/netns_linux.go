@@ -23,12 +23,24 @@ const forbidden = "needs a network of its own, which takes root here (sudo make 
 // Run runs the tests in a process of their own in a new network, and returns the exit code of both. Where the kernel
 // allows no network without root, the tests are left out, see package need.
 func Run(m *testing.M) int {
-	return run(m, func() int { return need.LeaveOut(forbidden) })
+	return run(m, leaveOut, nil)
 }
+
+// RunWithResolver is Run for tests that start a name server on 127.0.0.1:53. The settings are further
+// lines of /etc/resolv.conf. Only the tests' processes see that file, and no hosts but localhost.
+func RunWithResolver(m *testing.M, settings string) int {
+	return run(m, leaveOut, map[string]string{
+		"/etc/resolv.conf":   "nameserver 127.0.0.1\n" + settings,
+		"/etc/nsswitch.conf": "hosts: files dns\n",
+		"/etc/hosts":         "127.0.0.1 localhost\n",
+	})
+}
+
+func leaveOut() int { return need.LeaveOut(forbidden) }
 
 // RunIfAllowed is Run for a package whose tests can also run in the machine's network. Each test that
 // cannot has to check Own.
-func RunIfAllowed(m *testing.M) int { return run(m, m.Run) }
+func RunIfAllowed(m *testing.M) int { return run(m, m.Run, nil) }
 
 // Own is what a test lacks if it runs in the machine's network.
 func Own() need.Lack {
@@ -41,12 +53,13 @@ func Own() need.Lack {
 // statusForbidden is the exit code of a process that got a namespace, but no rights in it.
 const statusForbidden = 77
 
-func run(m *testing.M, ifForbidden func() int) int {
+// run shows the tests other texts in some files, which are given by their paths.
+func run(m *testing.M, ifForbidden func() int, files map[string]string) int {
 	if os.Getenv(inside) != "" {
-		if err := loopbackUp(); errors.Is(err, os.ErrPermission) {
+		if err := setUp(files); errors.Is(err, os.ErrPermission) {
 			return statusForbidden
 		} else if err != nil {
-			fmt.Fprintln(os.Stderr, "the loopback interface of a new network:", err)
+			fmt.Fprintln(os.Stderr, "setting up a new network:", err)
 			return 1
 		}
 		return m.Run()
@@ -57,6 +70,9 @@ func run(m *testing.M, ifForbidden func() int) int {
 	cmd.Env = append(os.Environ(), inside+"=1")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	if files != nil {
+		cmd.SysProcAttr.Unshareflags = unix.CLONE_NEWNS // Go then also makes all mounts private
+	}
 	if uid := os.Geteuid(); uid != 0 {
 		cmd.SysProcAttr.Cloneflags |= unix.CLONE_NEWUSER
 		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: uid, Size: 1}}
@@ -78,6 +94,29 @@ func run(m *testing.M, ifForbidden func() int) int {
 	default:
 		return code
 	}
+}
+
+func setUp(files map[string]string) error {
+	for path, text := range files {
+		if err := mountText(path, text); err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return loopbackUp()
+}
+
+// mountText mounts a temporary file over path. The mount keeps that file's content.
+func mountText(path, text string) error {
+	f, err := os.CreateTemp("", "pando-netns-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	_, err = f.WriteString(text)
+	if err := errors.Join(err, f.Chmod(0o644), f.Close()); err != nil {
+		return err
+	}
+	return unix.Mount(f.Name(), path, "", unix.MS_BIND, "")
 }
 
 func loopbackUp() error {

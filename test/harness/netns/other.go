@@ -11,6 +11,9 @@ import (
 // Run leaves the tests out, because only Linux has network namespaces.
 func Run(*testing.M) int { return need.LeaveOut(need.Linux()) }
 
+// RunWithResolver leaves the tests out too.
+func RunWithResolver(m *testing.M, _ string) int { return Run(m) }
+
 // RunIfAllowed runs the tests in the machine's network.
 func RunIfAllowed(m *testing.M) int { return m.Run() }
 
