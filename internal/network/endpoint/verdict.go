@@ -55,6 +55,8 @@ func VerdictOf(r Response) Verdict {
 		return Done
 	case r.Status == http.StatusServiceUnavailable && r.FromMember() && strings.HasPrefix(r.Body, "{"):
 		return Declined
+	case r.Status == http.StatusNotImplemented:
+		return Refused // as a read-only proxy responds to every write
 	case r.Status >= http.StatusInternalServerError,
 		r.Status == http.StatusRequestTimeout, r.Status == http.StatusTooManyRequests:
 		return Unknown

@@ -17,7 +17,7 @@ func TestOf(t *testing.T) {
 			{Status: 404, Body: "404 page not found\n"},
 			{Status: 404, Body: "<html>", Read: true},
 			{Status: 302}, {Status: 303, Read: true},
-			{Status: 401, Served: true}, {Status: 403, Served: true}, {Status: 413, Served: true},
+			{Status: 401, Served: true}, {Status: 403, Served: true}, {Status: 413, Served: true}, {Status: 501},
 		},
 		Declined: {
 			{Status: 503, Body: `{"errorCode":300,"message":"Raft Internal Error"}`},
