@@ -55,7 +55,7 @@ func (s *Start) refuseHalfRestored(database string) error {
 		return nil
 	}
 	return fmt.Errorf("%w: etcd's tools have restored %s from a snapshot that has v2 keys too, and have left those keys out. "+
-		"Restore the snapshot into an empty directory with `pando restore FILE --data-dir DIR`", raft.ErrDataDir, s.Config.DataDir)
+		"Restore the snapshot into an empty directory with `pando restore FILE --data-dir DIR`", recovery.ErrDataDir, s.Config.DataDir)
 }
 
 // refuseV2InV3 refuses to take over a directory in which etcd has kept its v2 keys as v3 keys:
