@@ -49,9 +49,13 @@ func NewV3(cfg client.Config, warn func(text string)) (*V3, error) {
 // Flat implements Space.
 func (*V3) Flat() bool { return true }
 
-// ClusterID implements Space. An empty transaction needs no rights, and reaches a member. etcd's gRPC
-// proxy would respond to MemberList itself, without an ID.
+// ClusterID implements Space. etcd's gRPC proxy responds to MemberList itself, without an ID, but passes
+// an empty transaction on. That needs no rights either, but a read-only proxy would refuse it.
 func (v *V3) ClusterID(ctx context.Context) (string, error) {
+	list, err := pb.NewClusterClient(v).MemberList(ctx, &pb.MemberListRequest{})
+	if id := list.GetHeader().GetClusterId(); err != nil || id != 0 {
+		return strconv.FormatUint(id, 16), err
+	}
 	r, err := v.kv.Txn(ctx, &pb.TxnRequest{})
 	return strconv.FormatUint(r.GetHeader().GetClusterId(), 16), err
 }
