@@ -122,6 +122,8 @@ func directlyFromBrowser(h http.Header) bool {
 		return h["X-Forwarded-For"] == nil && h["X-Forwarded-Proto"] == nil && h["Forwarded"] == nil
 	case strings.HasPrefix(agent, "Deno/") && strings.ReplaceAll(h.Get("Accept-Encoding"), " ", "") == "gzip,br":
 		return false // no browser offers just those, and no page can change that header
+	case agent == "Mozilla/5.0" && h["Accept"] == nil: // Qt, which sends Accept-Language; no page can remove Accept
+		return h["Origin"] != nil
 	case strings.Contains(agent, "Gecko"): // every browser says so, but many libraries say Mozilla
 		return true
 	}

@@ -128,6 +128,8 @@ func TestPagesOfOtherSites(t *testing.T) {
 	}{
 		{http.Header{"User-Agent": {"Mozilla/5.0 Gecko/20100101 Firefox/140.0"}}, 421},
 		{http.Header{"User-Agent": {"Go-http-client/1.1"}}, 200},
+		{http.Header{"User-Agent": {"Mozilla/5.0"}, "Accept-Language": {"en-US,*"}}, 200}, // Qt
+		{http.Header{"User-Agent": {"Mozilla/5.0"}, "Accept-Language": {"en-US,*"}, "Accept": {""}}, 421},
 		{http.Header{"User-Agent": {"Deno/2.5"}, "Accept-Language": {"*"}, "Accept-Encoding": {"gzip,br"}}, 200},
 		{http.Header{"User-Agent": {"Deno/2.5"}, "Accept-Language": {"*"}, "Accept-Encoding": {"gzip, deflate"}}, 421},
 	} {
