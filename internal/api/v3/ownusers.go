@@ -47,9 +47,15 @@ func (o OwnUsers) AddUser(ctx context.Context, name string) error {
 	return o.change(ctx, &pb.InternalRaftRequest{AuthUserAdd: add}, auth.ErrUserAlreadyExist)
 }
 
+// HasRole reports whether this member knows a role.
+func (o OwnUsers) HasRole(name string) bool {
+	_, err := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: name})
+	return err == nil
+}
+
 // AddRole adds a role that allows nothing.
 func (o OwnUsers) AddRole(ctx context.Context, name string) error {
-	if _, missing := o.proposer.db.Auth().RoleGet(&pb.AuthRoleGetRequest{Role: name}); missing == nil {
+	if o.HasRole(name) {
 		return nil
 	}
 	return o.change(ctx, &pb.InternalRaftRequest{AuthRoleAdd: &pb.AuthRoleAddRequest{Name: name}}, auth.ErrRoleAlreadyExist)

@@ -100,7 +100,7 @@ func TestCommandsFindTheMember(t *testing.T) {
 	a.Await(t)
 	for args, want := range map[string]string{
 		"env": a.Endpoint, "env --name a": a.Endpoint, "--name a env": a.Endpoint, "--data-dir=a.etcd env": a.Endpoint,
-		"--data-dir a.etcd env --name b": "have no effect with --data-dir",
+		"--data-dir a.etcd env --name b": "has no effect with --data-dir",
 	} {
 		cmd := exec.CommandContext(t.Context(), server.Build(t), strings.Fields(args)...)
 		cmd.Dir, cmd.Env = home, []string{}

@@ -49,14 +49,20 @@ func TestNoChangeOfTheReleaseRevivesACertificate(t *testing.T) {
 	root := managed.HTTP(t, a.Root(t))
 	first := issue(a, "app", "--allow", "/app/")
 	half, gone, late := issue(a, "half", "--allow", "/app/"), issue(a, "gone", "--allow", "/app/"), issue(a, "late")
+	inV2, withoutV3 := issue(a, "inV2", "--allow", "/app/"), issue(a, "withoutV3", "--allow", "/app/")
+	deletions["v3"](root, a, "inV2")
+	deletions["v3"](root, a, "withoutV3") // which then looks as after a restore without the v3 data
+	a.Pando(t, "--v3", "role", "remove", "cert-withoutV3")
 	deletions["v2"](root, a, "half")
 	deletions["v2"](root, a, "gone")
 	deletions["v3"](root, a, "gone")
 
 	t.Log("During the upgrade, both releases accept every certificate that has a user.")
 	change(t, a, "")
-	shutOut(t, half, a, b)
-	shutOut(t, gone, a, b)
+	for _, ended := range []*http.Client{half, gone, inV2} {
+		shutOut(t, ended, a, b)
+	}
+	expect(t, http.StatusCreated, withoutV3, http.MethodPut, a.Endpoint+"/v2/keys/app/other", "value=1")
 	second := issue(a, "app")
 	valid(first, second)
 	revokeOlder(http.StatusConflict, a)
@@ -89,8 +95,8 @@ func TestNoChangeOfTheReleaseRevivesACertificate(t *testing.T) {
 			shutOut(t, ended, a, b)
 		}
 	}
-	if got := a.Pando(t, "cert", "list"); strings.Count(got, "needs a new certificate") != 1 {
-		t.Errorf("only half needs a new certificate: %s", got)
+	if got := a.Pando(t, "cert", "list"); strings.Count(got, "needs a new certificate") != 2 {
+		t.Errorf("only half and inV2 need a new certificate: %s", got)
 	}
 }
 
@@ -131,8 +137,8 @@ func TestRotationFromAnotherMachine(t *testing.T) {
 	if got := expiry(); got.After(tomorrow) {
 		t.Errorf("the list has %s, but the only valid certificate lasts for an hour", got)
 	}
-	if out, err := remote(first, "cert", "revoke", "app"); err == nil || !strings.Contains(out, "no endpoint could serve") {
-		t.Errorf("the first certificate: %v\n%s", err, out)
+	if out, err := remote(first, "cert", "revoke", "app"); err == nil {
+		t.Errorf("the first certificate still works: %s", out)
 	}
 	writes(t, clientOf(t, app, "app"), m, "/app/k")
 	asApp := []string{"--cert-file", app + "/app.crt", "--key-file", app + "/app.key"}

@@ -54,16 +54,13 @@ func (s *Service) forget(ctx context.Context, h Holder) error {
 	return s.remove(ctx, holderTable, h.Name)
 }
 
-// endOrphans ends the certificates of each holder that lacks a user. Releases before 1.14.0 delete a
+// endOrphans ends the certificates of each holder whose user was removed. Releases before 1.14.0 delete a
 // user without its certificates. Every member calls endOrphans as it starts, so the last member of a
 // rolling upgrade finds all orphans.
 func (s *Service) endOrphans(ctx context.Context) error {
 	v := s.o.Member.View()
-	if !s.hasBothUsers(v, auth.RootName) { // a whole API has lost its users
-		return nil
-	}
 	for name, h := range each[Holder](v, holderTable) {
-		if h.Ended || s.hasBothUsers(v, name) {
+		if h.Ended || !s.wasRemoved(v, name) {
 			continue
 		}
 		h.end()
@@ -74,6 +71,15 @@ func (s *Service) endOrphans(ctx context.Context) error {
 			"`pando user remove` removes the rest, and `pando cert` issues a new certificate", zap.String("user", name))
 	}
 	return nil
+}
+
+// wasRemoved reports whether somebody has deleted a holder's user. A v3 user that is missing together
+// with its role does not count, because the cluster may come from a copy without the v3 data.
+func (s *Service) wasRemoved(v *store.View, name string) bool {
+	if _, missing := s.o.V2.User(v, name); missing != nil {
+		return true
+	}
+	return !s.o.V3.HasUser(name) && s.o.V3.HasRole(roleOf(name))
 }
 
 func (s *Service) hasBothUsers(v *store.View, name string) bool {

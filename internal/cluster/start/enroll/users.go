@@ -13,6 +13,7 @@ import (
 // been made already is no error.
 type UsersV3 interface {
 	HasUser(name string) bool
+	HasRole(name string) bool
 	// GrantRole makes the user and the role where they are missing. Nobody knows a new user's password.
 	GrantRole(ctx context.Context, user, role string) error
 	RemoveUser(ctx context.Context, name string) error
