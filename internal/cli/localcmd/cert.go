@@ -245,10 +245,13 @@ func (r *certRequest) prepareDir() error {
 
 // abilities is rights with a verb.
 func abilities(h enroll.Holder) string {
-	if r := h.Rights; r != nil && r.Read == nil && r.V2 == nil && r.V3 == nil {
-		return "reads and writes " + rights(h)
+	switch r := h.Rights; {
+	case r == nil, r.Read != nil, r.V2 != nil, r.V3 != nil:
+		return "may use " + rights(h)
+	case len(r.Roles)+len(r.Everything) == 0:
+		return "reads and writes nothing (see --allow)"
 	}
-	return "may use " + rights(h)
+	return "reads and writes " + rights(h)
 }
 
 // rights says which keys a holder reaches.

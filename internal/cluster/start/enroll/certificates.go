@@ -79,8 +79,10 @@ func (r remote) call(ctx context.Context, method, path string, request, answer a
 		if refusal, answered := errors.AsType[*peer.Refusal](err); answered {
 			return explainMissingRoute(refusal)
 		}
-		mayHaveChanged := sent.Load() && method != http.MethodGet && !isTLSAlert(err)
-		if err == nil || mayHaveChanged {
+		switch {
+		case isTLSAlert(err):
+			err = errors.New("the member refuses the certificate in --cert-file, and its log says why")
+		case err == nil, sent.Load() && method != http.MethodGet:
 			return err
 		}
 		failures += fmt.Sprintf("\n  %s: %v", base, err)
