@@ -67,7 +67,7 @@ type Rename = (name: string) => string;
 interface Place { key?: string; search?: string; values?: boolean; cluster?: boolean; access?: boolean }
 
 /** An error, with the fields of an ApiError if the server has refused. unknown: see written in api.js. */
-type Failure = Error & { status?: number; code?: number; denied?: boolean; stranger?: boolean; unknown?: boolean };
+type Failure = Error & { status?: number; code?: number; denied?: boolean; refused?: boolean; stranger?: boolean; unknown?: boolean };
 
 /** What useCurrent in live.js keeps current. Without concerns, no event causes a read. */
 interface Source<T> {
@@ -92,7 +92,6 @@ type Query = Record<string, string | number | boolean | undefined>;
 interface Grant { key: string; prefix?: boolean; end?: string }
 
 interface Role { name: string; read: Grant[]; write: Grant[]; guest?: boolean }
-interface User { name: string; roles: string[] }
 
 /**
  * A place where the tree begins. A stem is the /web of v2's pattern /web*. It may be a key or a
@@ -108,6 +107,7 @@ interface Session {
   known: boolean; // the other fields are valid
   login: Login;
   user: string; // by password or by certificate
+  roles: Role[]; // none while the API has no passwords
   grants: Grant[]; // for reading
   roots: Root[];
   note: string; // says what the tree lacks
@@ -122,8 +122,6 @@ interface Session {
 interface Access {
   caller(login: Login): Promise<{ enabled: boolean; user: string; roles: Role[] }>;
   guest(): Promise<Role | undefined>;
-  roles(): Promise<(() => Promise<Role>)[]>;
-  users(signal: AbortSignal): Promise<User[]>;
   rootFor(grant: Grant): Root | null;
 }
 
@@ -136,7 +134,7 @@ interface Api {
   names: Names;
   Tree: new (roots: Root[], changed: () => void) => Tree;
   loginOf(name: string, password: string): Promise<Login>;
-  look(key: string): Promise<{ dir?: boolean; size?: number; at?: string }>;
+  look(key: string): Promise<{ dir?: boolean; size?: number; expiration?: string; at?: string }>;
   read(key: string): Promise<Decoded>;
   decode(node: KeyNode): Decoded;
   suggest(text: string): Promise<string[]>;
@@ -144,7 +142,7 @@ interface Api {
   contents(dir: string, options: { from: string; limit: number; hidden?: boolean; known: Brief[] }): Promise<Contents>;
   count(dir: string): Promise<Counted>;
   watch(options: { tree: Tree; hiddenKey?: string; signal: AbortSignal; begun(cluster: string, index: number): void }): AsyncGenerator<Told>;
-  write(key: string, value: string | Uint8Array, conditions: Conditions, ttl: TTL, signal: Wanted): Promise<KeyNode>;
+  write(key: string, value: string | Uint8Array<ArrayBuffer>, conditions: Conditions, ttl: TTL, signal: Wanted): Promise<KeyNode>;
   setTTL(node: Decoded, ttl: string, signal: Wanted): Promise<KeyNode>;
   rename(node: Decoded, to: string, signal: Wanted): Promise<void>;
   remove(node: Entry, signal: Wanted): Promise<number>;
@@ -161,9 +159,9 @@ interface Api {
 }
 
 /** What a copy or an import writes. Named has a name below its source, Item the key to write. */
-interface Content { dir?: boolean; bytes?: Uint8Array; ttl?: number; lease?: string }
+interface Content { dir?: boolean; bytes?: Uint8Array<ArrayBuffer>; ttl?: number; lease?: string }
 type Named = Content & { name: string };
-type Item = Content & { key: string };
+type Item = Content & { key: string; expires?: boolean }; // expires: its source does, and the key will not
 type Write = Item & { prevIndex: number; effect?: string }; // effect: on the life of the key, in words
 type Items = { items: Item[]; note: string };
 type Plan = { changes: Write[]; note: string };
@@ -185,16 +183,30 @@ interface Bulk {
 interface Scope { key: string; prefix?: boolean }
 
 /** Keys at one index or revision. expires reports whether a key has a TTL or a lease. */
-interface Snapshot { index: number; nodes: KeyNode[]; shares: string[]; lacksHidden?: boolean; expires(key: string): boolean }
+interface Snapshot {
+  index: number;
+  nodes: KeyNode[];
+  shares: string[];
+  lacksHidden?: boolean;
+  blockedBy?: string; // a v2 key with a value, where the scope needs a directory above it
+  expires(key: string): boolean;
+}
 
 /** One write of an undo. It creates a key that only then has, and removes one that only now has. */
 interface Step { key: string; then?: KeyNode; now?: KeyNode }
+
+/**
+ * What has become of a step. It is stale if its key has changed since the preview. It is kept if the undo
+ * has left it out, because a key that may replace its key could not be written.
+ */
+interface Fate { step: Step; fate: 'done' | 'stale' | 'refused' | 'kept'; refusal?: Failure }
 
 /** How an API reads the past and puts it back; page/undo/v2.js describes the functions. */
 interface Undo {
   read(scope: Scope, index: number, signal: AbortSignal): Promise<{ then: Snapshot; now: Snapshot }>;
   keyAt(key: string, index: number, signal: AbortSignal): Promise<KeyNode | null>;
-  apply(steps: Step[], signal: AbortSignal): AsyncGenerator<{ step: Step; done: boolean }[]>;
+  exists(scope: Scope, index: number, signal: AbortSignal): Promise<boolean>;
+  write(steps: Step[], signal: Wanted): AsyncGenerator<Fate[]>;
 }
 
 /** A line of the history; internal/monitoring/audit/line.go has its fields. */
@@ -344,7 +356,7 @@ interface DetailProps {
   denied(error: Failure): void;
   make(dir: boolean, within: string, missing?: string): void;
   goUp(): void;
-  gone(removal: Removal): void;
+  gone(removal: Removal | null): void;
 }
 
 /** What useOutcome in dialogs.js returns. */

@@ -80,4 +80,4 @@ const runCases = (cases, onlyV2 = cases.slice(0, 0)) => journey({}, async (page,
   assert.ok(!failures.length, `these cases have failed: ${failures.join(', ')}`);
 });
 
-module.exports = { runCases, manyKeys };
+module.exports = { actorOf, runCases, manyKeys };

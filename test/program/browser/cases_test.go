@@ -46,6 +46,14 @@ func TestLiveIsTrue(t *testing.T) {
 	})
 }
 
+func TestPageIsTruthful(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) {
+		onlyV2InCI(t, api)
+		endpoint, control := startControlled(t)
+		walk(t, "truthful.js", endpoint, api, control)
+	})
+}
+
 func TestWritesAreAgreed(t *testing.T) {
 	inEachAPI(t, func(t *testing.T, api string) {
 		onlyV2InCI(t, api)

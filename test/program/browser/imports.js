@@ -5,11 +5,11 @@ const fs = require('node:fs');
 const { ask3, get, journey } = require('./page.js');
 const { remove, userOf } = require('./past.js');
 
-/** @typedef {{key: string, value?: string, value64?: string, ttl?: number, nodes?: KeyNode[]}} KeyNode */
+/** @typedef {{key: string, key64?: string, value?: string, value64?: string, ttl?: number, nodes?: KeyNode[]}} KeyNode */
 
 /** @type {(node: KeyNode) => object} */
-const contentOf = ({ key, value, value64, ttl = 0, nodes }) => (
-  { key, value, value64, ttlDigits: String(ttl).length, nodes: nodes?.map(contentOf) });
+const contentOf = ({ key, key64, value, value64, ttl = 0, nodes }) => (
+  { key, key64, value, value64, ttlDigits: String(ttl).length, nodes: nodes?.map(contentOf) });
 
 // takeAll removes all keys, and returns them. It omits v3's leases, which the page does not import.
 /** @param {string} url @param {string} api */
@@ -19,7 +19,7 @@ async function takeAll(url, api) {
     return kvs.map((/** @type {KeyNode} */ { key, value = '' }) => [atob(key), atob(value)]);
   }
   const { nodes = [] } = await get(url, '/', '?recursive=true&sorted=true&hidden=true&encoding=base64');
-  for (const { key } of nodes) await remove(url, '/' + encodeURIComponent(key.slice(1)));
+  for (const { key, key64 } of nodes) await remove(url, key64 ? escape(atob(key64)) : '/' + encodeURIComponent(key.slice(1)));
   return nodes.map(contentOf);
 }
 

@@ -89,7 +89,7 @@ async function changesAfterThePreview({ url, dialog, rows, click, sees, open, un
   await remove(url, '/c/turns');
   for (const name of ['added', 'changed', 'gone', 'fills/a', 'turns']) await put(url, '/c/' + name, { value: 'late' });
   await confirm('6 of 11 changes were made. Changed since the preview, and so left alone: '
-    + '/c/added, /c/turns, /c/fills, /c/changed, /c/gone.');
+    + '/c/gone, /c/added, /c/turns, /c/fills, /c/changed.');
   assert.deepEqual((await treeOf(url, '/c')).filter(([, value]) => value).map((pair) => pair.join('=')), [
     '/c/added=late', '/c/changed=late', '/c/dir/a=old', '/c/file=old', '/c/fills/a=late', '/c/gone=late',
     '/c/held/lock=me', '/c/quiet=old', '/c/turns=late']);

@@ -29,7 +29,7 @@ async function removedRange({ url, dialog, rows, click, sees, open, undo, previe
     '- /app/new  “new”', '- /app/newer  “new”', '+ /app/\\x00\\xff  “old”', '+ /app/a  “old”',
     '~ /app/b  “new” → “old”', '+ /app/empty  “”']);
   for (const key of ['/app/a', '/app/b', '/app/newer']) await put3(url, key, 'late');
-  await confirm('3 of 6 changes were made. Changed since the preview, and so left alone: /app/newer, /app/a, /app/b.');
+  await confirm('3 of 6 changes were made. Changed since the preview, and so left alone: /app/a, /app/newer, /app/b.');
   /** @type {{kvs: {key: string, value?: string}[]}} */
   const { kvs } = await ask3(url, 'kv/range', { key: btoa('/app'), range_end: btoa('/apq') });
   assert.deepEqual(kvs.map((kv) => `${atob(kv.key)}=${atob(kv.value ?? '')}`), [

@@ -32,7 +32,7 @@ let nextWrite = null;
 /** @param {Route} route */
 function intercept(route) {
   const request = route.request();
-  const writes = v3 ? /request_(put|delete)/.test(request.postData() ?? '') : request.method() !== 'GET' && request.method() !== 'HEAD';
+  const writes = v3 ? /request_(put|delete)/.test(request.postData() ?? '') : request.method() !== 'GET';
   const handle = writes && nextWrite;
   if (!handle) return route.continue();
   nextWrite = null;
@@ -161,7 +161,7 @@ async function lostAnswers(user) {
 }
 
 journey({}, async (page) => {
-  await page.route(/\/txn|\/v2\/keys(?!.*wait=)/, intercept);
+  await page.route(/\/txn|\/v2\/(raw|keys)(?!.*wait=)/, intercept);
   for (const part of [renaming, renamingShared, changingTTL, lateSave, lostAnswers]) {
     await leave(page, url);
     await part(userOf(page, url));

@@ -1,5 +1,5 @@
 // What the page asks of the v2 API: the same routes that every other client uses. v3/api.js has functions of the same names.
-import { asCharacters, forURL, toBytes, toText } from './escapes.js';
+import { forURL, toBytes, toName } from './escapes.js';
 import { base, hasDots, inside, title, top } from './names.js';
 
 export const version = 'v2';
@@ -21,7 +21,7 @@ export const everything = { key: '', prefix: true };
 /** @type {(top: string) => Session} */
 export const openSession = (top) => ({
   known: !guards.length, login: { name: '', basic: '', token: '' }, user: '',
-  grants: [everything], roots: [{ key: top, kind: 'dir' }],
+  roles: [], grants: [everything], roots: [{ key: top, kind: 'dir' }],
   note: '', manages: true, restricted: false, readOnly: false, barred: false, typed: false,
 });
 
@@ -104,6 +104,11 @@ export class ApiError extends Error {
     return this.status === 401;
   }
 
+  // refused: the server has written nothing, and would refuse the same request again, but perhaps no other.
+  get refused() {
+    return this.certain && this.status < 500 && this.status !== 429 && !this.denied;
+  }
+
   // certain: nothing was written. A 503 without a code may be from a proxy that gave up waiting,
   // and 408 and 499 are requests that were cancelled on their way.
   get certain() {
@@ -170,9 +175,9 @@ export function checkPath(path) {
 // urlOf is the only function that puts a key into the path of a URL. The key has one character for each byte.
 /** @param {string} key @param {Query} query */
 export function urlOf(key, query = {}, route = '/v2/keys') {
-  checkPath(toText(key) ?? key);
+  checkPath(toName(key));
   const given = Object.entries(query).filter(([, value]) => value !== undefined);
-  const text = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
+  const text = given.map(([name, value]) => `${name}=${forURL(toBytes(String(value)))}`).join('&');
   return route + forURL(key) + (text ? '?' + text : '');
 }
 
@@ -213,6 +218,13 @@ export async function request(path, options = {}, login = session.login.basic) {
   throw new ApiError(response.status, body);
 }
 
+// parse reads JSON of the v2 API. A node whose name is not UTF-8 gets its exact name as its key.
+/** @param {string} text */
+export function parse(text) {
+  if (!text.includes('"key64"')) return JSON.parse(text);
+  return JSON.parse(text, (_, part) => (part?.key64 ? { ...part, key: toName(atob(part.key64)) } : part));
+}
+
 // list returns a part of a directory, sorted and without values; next is where the following part begins. dir is false if the key is
 // none.
 /**
@@ -221,9 +233,9 @@ export async function request(path, options = {}, login = session.login.basic) {
  * @returns {Promise<{dir: boolean, nodes: Entry[], next: string, index: number}>}
  */
 export async function list(dir, { after, limit, hidden }) {
-  const query = { limit, values: false, after: after || undefined, hidden: hidden || undefined };
+  const query = { limit, values: false, after: after || undefined, hidden: hidden || undefined, encoding: 'base64' };
   const response = await request(keyURL(inside(dir), query));
-  const { node } = await response.json();
+  const { node } = parse(await response.text());
   const index = Number(response.headers.get('X-Etcd-Index'));
   return { dir: !!node.dir, nodes: node.nodes || [], next: node.next || '', index };
 }
@@ -246,7 +258,7 @@ export const excerptLength = 160; // of a value in a list
 
 /** @param {string} dir @param {Query} query */
 async function readDir(dir, query) {
-  return (await (await request(keyURL(asDir(dir), query))).json()).node;
+  return parse(await (await request(keyURL(asDir(dir), { encoding: 'base64', ...query }))).text()).node;
 }
 
 // find yields the keys below a directory whose names, paths or values contain a text, up to a number.
@@ -298,15 +310,11 @@ export async function count(dir) {
   return { keys: answer, lacksHidden };
 }
 
-// look tells what a key is, and about how many bytes an answer with its value has.
+// look tells what a key is. Of a key with a value, it reads only the size and the TTL.
 /** @type {Api['look']} */
 export async function look(key) {
-  const { node } = await (await request(keyURL(key, { values: false, limit: 1 }))).json();
-  if (node.dir) return { dir: true };
-  const head = await request(keyURL(key), { method: 'HEAD' }).catch((error) => {
-    throw error.status === 404 ? new ApiError(404, { errorCode: codes.notFound }) : error; // HEAD has no body
-  });
-  return { size: Number(head.headers.get('Content-Length')) };
+  const { node } = await (await request(keyURL(key, { values: false, limit: 1, excerpt: 1 }))).json();
+  return node.dir ? { dir: true } : { size: node.size ?? 0, expiration: node.expiration };
 }
 
 // expiryOf tells when a directory expires, and whether a directory above a name has a TTL.
@@ -333,27 +341,30 @@ export function decode(node) {
 
 /** @type {Api['read']} */
 export async function read(key) {
-  const { node } = await (await request(keyURL(key, { encoding: 'base64' }))).json();
+  const { node } = parse(await (await request(keyURL(key, { encoding: 'base64' }))).text());
   return decode(node);
 }
 
 // shares lists the directories that belong to both APIs.
 export const shares = async (ask = request) => (await (await ask('/v2/shares')).json()).shares;
 
-// put sends a form. A value may be bytes, which URLSearchParams cannot encode.
-/** @type {(key: string, conditions: Query, fields: object, signal: Wanted) => Promise<KeyNode>} */
-async function put(key, conditions, fields, signal) {
-  /** @param {string | Uint8Array} v */
-  const encode = (v) => (v instanceof Uint8Array ? forURL(asCharacters(v)) : encodeURIComponent(v));
-  const body = Object.entries(fields).map(([name, v]) => name + '=' + encode(v)).join('&');
-  const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
-  return (await written(keyURL(key, conditions), { method: 'PUT', body, headers }, signal)).node;
+// write stores a value, text or bytes. Without a ttl (in seconds) the key is permanent. The value is the
+// body, because a form would be up to three times as large, and so be refused where the value fits.
+/** @type {Api['write']} */
+export async function write(key, value, conditions, ttl, signal) {
+  const url = urlOf(toBytes(key), { ...conditions, ttl: ttl || undefined, noValueOnSuccess: true }, '/v2/raw');
+  return { ...(await written(url, { method: 'PUT', body: value }, signal)).node, key };
 }
 
-// write stores a value, text or bytes. Without a ttl (in seconds) the key is permanent.
-/** @type {Api['write']} */
-export function write(key, value, conditions, ttl, signal) {
-  return put(key, conditions, ttl ? { value, ttl } : { value }, signal);
+// transact makes all writes, or none.
+/** @param {object[]} ops @param {Wanted} signal */
+export const transact = (ops, signal) => written('/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) }, signal);
+
+// opOn begins the operation of a transaction. With a node, it writes that node's value or directory.
+/** @param {string} key @param {Partial<KeyNode>} [node] */
+export function opOn(key, node) {
+  const key64 = btoa(toBytes(key));
+  return node ? { method: 'PUT', key64, dir: node.dir, value: node.value, value64: node.value64 } : { method: 'DELETE', key64 };
 }
 
 // setTTL writes the value again, because a refresh would tell no watcher.
@@ -362,22 +373,19 @@ export const setTTL = (node, ttl, signal) => write(node.key, node.bytes, { prevI
 
 // rename moves a value and its TTL in one transaction, if the key is unchanged and the name is free.
 /** @type {Api['rename']} */
-export async function rename({ key, value, value64, ttl = 0, expiration, modifiedIndex }, to, signal) {
+export async function rename(node, to, signal) {
+  const { key, ttl = 0, expiration, modifiedIndex } = node;
   checkPath(to);
-  const ops = [
-    { method: 'DELETE', key, prevIndex: modifiedIndex },
-    {
-      method: 'PUT', key: to, prevExist: false,
-      ...(value64 === undefined ? { value } : { value64 }),
-      ttl: expiration && Math.max(1, ttl),
-    },
-  ];
-  await written('/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) }, signal);
+  await transact([
+    { ...opOn(key), prevIndex: modifiedIndex },
+    { ...opOn(to, node), prevExist: false, ttl: expiration && Math.max(1, ttl) },
+  ], signal);
 }
 
 /** @type {Required<Api>['makeDir']} */
-export function makeDir(key, ttl, signal) {
-  return put(asDir(key), { dir: true, prevExist: false }, ttl ? { ttl } : {}, signal);
+export async function makeDir(key, ttl, signal) {
+  const url = keyURL(asDir(key), { dir: true, prevExist: false, ttl: ttl || undefined });
+  return (await written(url, { method: 'PUT' }, signal)).node;
 }
 
 // remove returns the index of the removal.
@@ -404,7 +412,7 @@ export async function* watch({ tree, hiddenKey, signal, begun }) {
   const waitIndex = tree.index ? tree.index + 1 : undefined;
   const paths = tree.roots.map(({ key, kind }) => (kind === 'key' ? key : inside(key)));
   if (hiddenKey && permits(session.grants.filter((grant) => grant.prefix), hiddenKey)) paths.push(inside(hiddenKey));
-  const only = paths.map((path) => '&only=' + encodeURIComponent(path)).join('');
+  const only = paths.map((path) => '&only=' + forURL(toBytes(path))).join('');
   const { answer: response } = await withHidden((hidden) => (
     request(keyURL('/', { ...query, waitIndex, hidden }) + only, { signal })));
   begun(response.headers.get('X-Etcd-Cluster-Id') ?? '', Number(response.headers.get('X-Etcd-Index')));
@@ -429,7 +437,7 @@ export async function* lines(response) {
       if (done) return;
       const parts = (rest + value).split('\n');
       rest = parts.pop() ?? '';
-      for (const line of parts) if (line) yield JSON.parse(line);
+      for (const line of parts) if (line) yield parse(line);
     }
   } finally {
     reader.cancel().catch(() => {}); // the caller may stop early

@@ -1,7 +1,7 @@
 // Reads and writes whole directories of the v2 API, for export, copy and import. v3/bulk.js has
 // functions of the same names. A note is a sentence for the user, or empty.
 import { flatten, isV3Export } from './answers.js';
-import { checkPath, codes, decode, keyURL, makeDir, request, withHidden, write } from './api.js';
+import { checkPath, codes, decode, keyURL, makeDir, parse, request, withHidden, write } from './api.js';
 import { itemsBelow, itemsIn } from './items.js';
 import { fromText, inside } from './names.js';
 import { hiddenNote } from './text.js';
@@ -52,7 +52,7 @@ export function fromFile(json, to) {
 export async function existing(dir) {
   try {
     const { response } = await readAll(dir);
-    return flatten((await response.json()).node).map(decode);
+    return flatten({ key: dir, ...parse(await response.text()).node }).map(decode);
   } catch (error) {
     if (error.code === codes.notFound) return [];
     if (error.code === codes.notADirectory) return [{ key: error.cause, modifiedIndex: 0 }];

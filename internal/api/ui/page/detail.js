@@ -11,7 +11,7 @@ import { Matches } from './search.js';
 import { Shared } from './shares.js';
 import { renewalPause } from './text.js';
 
-/** @typedef {{name?: string, dir?: boolean, size?: number, at?: string, missing?: boolean}} Found */
+/** @typedef {{name?: string, dir?: boolean, size?: number, expiration?: string, at?: string, missing?: boolean}} Found */
 
 // Crumbs is a path whose parts lead to the directories above.
 /** @param {{names: Names, name: string}} props */
@@ -64,8 +64,8 @@ function Expiry({ api, tree, name, dir }) {
 }
 
 // Detail shows a key or a directory. reveal opens the way to it in the tree.
-/** @param {DetailProps & {shares: string[], reveal(): Promise<void>}} props */
-export function Detail({ shares, reveal, ...rest }) {
+/** @param {DetailProps & {shares: string[], reveal(): Promise<void>, showHidden(): void}} props */
+export function Detail({ shares, reveal, showHidden, ...rest }) {
   const { api, other, name, denied, tree, tree: { hidden } } = rest;
   const roots = tree.rootsBelow(name); // of a directory that only leads to the keys that the user may read
   const [saves, saved] = useReducer((n) => n + 1, 0);
@@ -80,20 +80,17 @@ export function Detail({ shares, reveal, ...rest }) {
       <${Shared} api=${api} name=${name} shares=${shares} />
       ${mayExpire && html`<${Expiry} key=${'expiry ' + kindOf(now) + name} api=${api} tree=${tree} name=${name} dir=${!!now.dir} />`}
       ${roots && html`<${Roots} api=${api} name=${name} nodes=${roots} />`}
-      ${now.dir && !roots && html`<${DirView} key=${name} ...${rest} />`}
-      ${now.dir && !roots && html`<${Listing} key=${'in ' + name} api=${api} name=${name} tree=${tree} />`}
-      ${now.size !== undefined && html`<${KeyView} key=${name} size=${now.size} saved=${saved} ...${rest} />`}
+      ${now.size !== undefined && html`<${KeyView} key=${name} size=${now.size} expiration=${now.expiration} saved=${saved} ...${rest} />`}
       ${now.missing && html`
         <p role="status">There is no such key${other && ` in ${api.version}`}. It shows here as soon as there is one.</p>`}
-      ${now.missing && rest.canWrite && html`
-        <div class="buttons">
-          <button onClick=${() => rest.make(false, api.names.parent(name), name)}>Create it</button>
-        </div>`}
+      ${(now.missing || (now.dir && !roots)) && html`<${DirView} key=${name} missing=${now.missing} ...${rest} />`}
+      ${now.dir && !roots && html`<${Listing} key=${'in ' + name} api=${api} name=${name} tree=${tree} showHidden=${showHidden} />`}
       ${now.missing && html`
-        <${Matches} key=${'like ' + name} api=${api} other=${other} text=${api.names.typed(name)} hidden=${hidden} />`}
+        <${Matches} key=${'like ' + name} api=${api} other=${other} text=${api.names.typed(name)} hidden=${hidden}
+          showHidden=${showHidden} />`}
       ${error && html`<p class="bad" role="status">${error.message}</p>`}
       <${Folded} key="changes" summary="History" load=${loadChanges}
-        api=${api} name=${name} kind=${kindOf(now)} saves=${saves} canWrite=${rest.canWrite} />
+        api=${api} name=${name} kind=${kindOf(now)} saves=${saves} canWrite=${rest.canWrite} gone=${rest.gone} />
       ${now.dir && tree.begun && html`<${Events} key=${'events ' + name} api=${api} name=${name} />`}
     </section>`;
 }

@@ -3,9 +3,10 @@ import { useOutcome } from './dialogs.js';
 import { download } from './download.js';
 import { RemoveAll } from './remove.js';
 
-// DirView shows what can be done with a whole directory.
-/** @param {DetailProps} props */
-export function DirView({ api, name, canWrite, denied, gone, goUp }) {
+// DirView shows what can be done with a whole directory, or at a missing name. An import there
+// makes a directory, and goes on.
+/** @param {DetailProps & {missing?: boolean}} props */
+export function DirView({ api, name, missing, canWrite, denied, make, gone, goUp }) {
   const [outcome, report] = useOutcome(api.names.title(name) || 'All keys');
   const [note, setNote] = useState('');
   const [asked, setAsked] = useState(/** @type {{Form: Function, kind?: string} | null} */ (null)); // the open dialog
@@ -24,14 +25,17 @@ export function DirView({ api, name, canWrite, denied, gone, goUp }) {
     setNote('');
     import('./transfer.js').then(({ Transfer }) => setAsked({ Form: Transfer, kind }), failed);
   }
+  const importButton = html`<button key="import" onClick=${() => transfer('import')}>Import</button>`;
+  const mayChange = canWrite && name !== api.names.top;
+  const buttons = missing ? canWrite && html`
+    <button key="create" onClick=${() => make(false, api.names.parent(name), name)}>Create it</button>
+    ${api.makeDir && importButton}` : html`
+    ${mayChange && html`<button onClick=${() => transfer('copy')}>Copy</button>`}
+    ${canWrite && importButton}
+    <button onClick=${() => exportAll().catch(failed)}>Export</button>
+    ${mayChange && html`<button class="danger" onClick=${() => setAsked({ Form: RemoveAll })}>Remove</button>`}`;
   return html`
-    <div class="buttons">
-      ${canWrite && html`
-        ${name !== api.names.top && html`<button onClick=${() => transfer('copy')}>Copy</button>`}
-        <button onClick=${() => transfer('import')}>Import</button>`}
-      <button onClick=${() => exportAll().catch(failed)}>Export</button>
-      ${canWrite && name !== api.names.top && html`<button class="danger" onClick=${() => setAsked({ Form: RemoveAll })}>Remove</button>`}
-    </div>
+    ${buttons && html`<div class="buttons">${buttons}</div>`}
     <p role="status">${note || outcome?.text}</p>
     ${asked && html`<${asked.Form} api=${api} kind=${asked.kind} name=${name} report=${(/** @type {string} */ text) => report({ text })}
       close=${() => setAsked(null)} gone=${gone} done=${goUp} />`}`;

@@ -100,6 +100,11 @@ class Editing {
     this.set({ text, draft: dirty ? indented && pretty(draft) || draft : text.shown });
   }
 
+  // lostTTL ends a sentence about a key that is made anew.
+  get lostTTL() {
+    return this.node?.expiration || this.node?.lease ? ', without a TTL' : '';
+  }
+
   get dirty() {
     return !!this.node && this.node.text !== null && this.draft !== this.text.shown;
   }
@@ -121,7 +126,7 @@ class Editing {
     if (removed(event) || dir) {
       if (this.gone) return;
       const how = event.action === 'expire' ? 'has expired' : 'was removed';
-      this.set({ gone: true, theirs: null, note: `This key ${how}. ${this.dirty ? 'Saving makes it anew.' : ''}` });
+      this.set({ gone: true, theirs: null, note: `This key ${how}. ${this.dirty ? `Saving makes it anew${this.lostTTL}.` : ''}` });
     } else this.changed(this.api.decode(event.node));
   }
 
@@ -184,11 +189,12 @@ class Editing {
   /** @param {Decoded} node @param {string} sent */
   saved(node, sent) {
     const { draft } = this;
+    const saved = this.gone ? 'Saved' + this.lostTTL : 'Saved';
     this.doubts.clear();
     this.indented = false;
     this.saves++;
-    this.show(node, 'Saved.');
-    if (draft !== sent) this.set({ draft, note: 'Saved, except what you have typed since.' });
+    this.show(node, saved + '.');
+    if (draft !== sent) this.set({ draft, note: saved + ', except what you have typed since.' });
   }
 
   /** @param {Failure} error @param {string} value @param {string} sent */
@@ -202,7 +208,7 @@ class Editing {
       this.set(same ? { node, theirs: null, gone: false, note: 'Not saved: try again.' }
         : { theirs: node, gone: false });
     } else if (error.code === codes.notFound) {
-      this.set({ gone: true, theirs: null, note: 'Not saved: this key was removed. Saving again makes it anew.' });
+      this.set({ gone: true, theirs: null, note: `Not saved: this key was removed. Saving again makes it anew${this.lostTTL}.` });
     } else if (error.stranger) {
       this.set({ note: 'Not saved: sign in, and save again.' });
       this.denied(error);

@@ -1,6 +1,10 @@
 // Clients choose the names of keys and users. Here they are written so that they cannot pass for
 // something else. Bytes are a string with one character for each, as in v3/names.js.
 
+// In a v2 name that is not UTF-8, each byte from 0x80 on is the character rawByte + byte. Those are
+// halves of surrogate pairs, which no text has.
+const rawByte = 0xdc00;
+
 // unprintable are the characters that break a line, turn the text around, or do not show.
 const unprintable = /[\p{C}\p{Zl}\p{Zp}]/gu;
 
@@ -10,6 +14,7 @@ const short = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 /** @param {string} character */
 function escape(character) {
   const code = character.codePointAt(0) ?? 0;
+  if (code >= rawByte + 0x80 && code <= rawByte + 0xff) return `\\x${(code - rawByte).toString(16)}`;
   const digits = code.toString(16);
   return short[character] ?? (code < 0x80 ? `\\x${digits.padStart(2, '0')}` : `\\u{${digits}}`);
 }
@@ -30,9 +35,20 @@ export const visibleName = (path) => visible(path).replace(doubtfulSpace, escape
 /** @param {Uint8Array} bytes */
 export const asCharacters = (bytes) => Array.from(bytes, (b) => String.fromCharCode(b)).join('');
 
-// toBytes returns the bytes of a name in JSON. base64 is there for one that is not UTF-8.
-/** @param {string} text @param {string} [base64] */
-export const toBytes = (text, base64) => (base64 ? atob(base64) : asCharacters(new TextEncoder().encode(text)));
+/** @type {(part: string, raw?: string) => string} */
+const bytesOfPart = (part, raw) => (
+  raw ? String.fromCharCode(raw.charCodeAt(0) - rawByte) : asCharacters(new TextEncoder().encode(part)));
+
+// toBytes returns the bytes of a name. In JSON, base64 is there for a name that is not UTF-8.
+/** @type {(text?: string, base64?: string) => string} */
+export const toBytes = (text, base64) => (
+  base64 ? atob(base64) : (text ?? '').replace(/([\udc80-\udcff])|[^\udc80-\udcff]+/gu, bytesOfPart));
+
+// toName is the reverse of toBytes for a v2 path. It reads each part alone, so that a directory has
+// the same name in all paths.
+/** @type {Rename} */
+export const toName = (bytes) => bytes.split('/').map((part) => (
+  toText(part) ?? part.replace(/[\x80-\xff]/g, (byte) => String.fromCharCode(rawByte + byte.charCodeAt(0))))).join('/');
 
 // toText returns null if the bytes are not UTF-8.
 /** @param {string} bytes */

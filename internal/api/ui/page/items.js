@@ -3,6 +3,7 @@
 // read as `pando import` does; test/program/browser/testdata/imports.txt compares the two.
 import { flatten, nodeIn } from './answers.js';
 import { decode } from './api.js';
+import { toName } from './escapes.js';
 import { stored } from './json.js';
 import { fromText } from './names.js';
 import { left } from './text.js';
@@ -11,10 +12,16 @@ import { left } from './text.js';
 // may have been meant to change the key. Consul's lists have flags, and values in base64.
 /** @type {Record<string, RegExp>} */
 const forms = {
-  key: /^/, value: /^/, value64: /^[\w+/=]*$/, dir: /^(true|false|)$/, nodes: /^(\[|$)/,
+  key: /^/, key64: /^([\w+/]{4})*([\w+/]{2}[\w+/=]=)?$/, value: /^/, value64: /^[\w+/=]*$/, dir: /^(true|false|)$/, nodes: /^(\[|$)/,
   ttl: /^-?[1-8]?\d{0,9}(\.0+)?$/, expiration: /^(\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d))?$/, lease: /^-?\d*$/,
 };
 const meaningful = /ttl|tll|tlt|expir|lease|val|dir|node|child|key|encod|64|^flags$/i;
+
+/** @param {any} entry */
+const ttlOf = (entry) => (entry.ttl > 0 ? Number(entry.ttl) : left(entry));
+
+/** @param {any} entry */
+const nameIn = ({ key, key64 }) => (key64 ? toName(atob(stored(key64))) : stored(key));
 
 /** @type {(entry: any, i: number, v3: boolean) => Named} */
 function itemOf(entry, i, v3) {
@@ -25,12 +32,12 @@ function itemOf(entry, i, v3) {
     if (!understood) throw new Error(`The page cannot read “${field}” in entry ${i + 1}. Try pando import.`);
   }
   if (!entry?.key || typeof entry.key === 'object') throw new Error(`Entry ${i + 1} of the list has no key.`);
-  const [name, value] = [stored(entry.key), stored(entry.value)];
+  const [name, value] = [nameIn(entry), stored(entry.value)];
   const dir = stored(entry.dir) === 'true' || entry.nodes?.length > 0;
   if ([dir, value, entry.value64].filter(Boolean).length > 1) throw new Error(`${name} may have only one of dir, value and value64.`);
   // Whether `pando import --v3` keeps such escapes depends on the rest of the list.
   if (v3 && value !== stored(entry.value, String)) throw new Error(`The value of ${name} has escapes. Write it as a string, or use pando import.`);
-  const ttl = entry.ttl > 0 ? Number(entry.ttl) : left(entry);
+  const ttl = ttlOf(entry);
   return dir ? { name, dir, ttl } : { name, ttl, bytes: decode({ ...entry, value, value64: entry.value64 || undefined }).bytes };
 }
 
@@ -42,15 +49,18 @@ export const itemsOf = (entries, v3 = false) => entries.flatMap(flatten).flatMap
   return entry.nodes?.length && !item.ttl ? [] : [item];
 });
 
-// itemsBelow lists what is below a node of the v2 API.
+// itemsBelow lists what is below a node of the v2 API, after the node itself if that expires.
 /** @param {KeyNode} root */
-export function itemsBelow({ key = '', dir, nodes }) {
+export function itemsBelow(root) {
+  const { dir, nodes } = root;
   if (stored(dir) !== 'true' && !nodes) throw new Error('This file has a single key, or names in another spelling. Try pando import.');
-  const top = key.replace(/\/$/, '');
-  return itemsOf(nodes ?? []).map((item) => {
+  const top = nameIn(root).replace(/\/$/, '');
+  const below = itemsOf(nodes ?? []).map((item) => {
     if (top && !item.name.startsWith(top + '/')) throw new Error(`${item.name} is not below ${top}.`);
     return { ...item, name: item.name.slice(top.length) };
   });
+  const ttl = ttlOf(root);
+  return ttl ? [{ name: '', dir: true, ttl }, ...below] : below;
 }
 
 // itemsIn reads a file: what `pando export` or curl saved, a list of {key, value}, or nested names.

@@ -1,5 +1,6 @@
 import { html, useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact';
 import { ownDrafts, permits } from './api.js';
+import { withHidden } from './tree.js';
 import { TreeView } from './treeview.js';
 import { View, show } from './view.js';
 
@@ -125,6 +126,21 @@ function useTree({ api, at, begun }, setNote, setAsking) {
   return { tree, failed, reveal };
 }
 
+// useHidden returns the function that shows or hides v2's hidden keys. Each entry of the browser's history
+// has an address of its own, so the choice is written into whichever is shown.
+/** @param {Api} api @param {Tree} tree @param {(error: Failure) => void} failed */
+function useHidden({ session }, tree, failed) {
+  useEffect(() => {
+    if (!tree.begun || tree.hidden === undefined || session.restricted) return;
+    if (tree.hidden === (location.search === withHidden)) return;
+    history.replaceState(history.state, '', location.pathname + (tree.hidden ? withHidden : '') + location.hash);
+  }, [tree.begun, tree.hidden, location.href]);
+  return (shown = true) => {
+    tree.hidden = shown;
+    tree.reload().catch(failed);
+  };
+}
+
 // useNewKey returns the draft of the dialog "New key", which outlives a visit, and functions that open and close it.
 /** @param {Api} api */
 function useNewKey(api) {
@@ -176,6 +192,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
   };
   /** @param {string} key */
   const open = (key, more = false) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed);
+  const showHidden = useHidden(api, tree, failed);
   const isDir = shown && (tree.dirs.has(shown) || tree.find(shown)?.dir);
   return html`
     ${follows && html`
@@ -194,18 +211,19 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
     <main class=${view ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
       <nav aria-label="Tree">
         ${v3 === 'used' && html`<${Choice} home=${names.home} />`}
-        <${Tools} api=${api} tree=${tree} at=${at} canWrite=${canWrite} make=${make} failed=${failed} />
+        <${Tools} api=${api} tree=${tree} at=${at} canWrite=${canWrite} make=${make} showHidden=${showHidden} />
         ${session.note && html`<p class="note" role="status">${session.note}</p>`}
         <${TreeView} tree=${tree} shares=${shares} unsaved=${unsaved} selected=${at.key} select=${go} open=${open} />
         ${v3 === 'unused' && html`<a class="foot" href="#v3">Keys of the v3 API</a>`}
       </nav>
       ${at.cluster && html`<${View} of="ClusterView" cluster=${cluster} api=${api} shares=${shares} />`}
       ${at.access && session.known && html`
-        <${View} of="Later" load=${loadAccessView} api=${api} both=${v3 === 'used' || v3 === 'unused'} />`}
+        <${View} of="Later" load=${loadAccessView} api=${api} both=${v3 === 'used' || v3 === 'unused'} denied=${failed} />`}
       ${at.search && mayRead && html`
-        <${View} of="Search" key=${searches} api=${api} other=${other} text=${at.search} values=${at.values} hidden=${tree.hidden} />`}
+        <${View} of="Search" key=${searches} api=${api} other=${other} text=${at.search} values=${at.values}
+          hidden=${tree.hidden} showHidden=${showHidden} />`}
       ${shown && mayRead && html`<${View} of="Detail" api=${api} tree=${tree} name=${shown} shares=${shares}
-        reveal=${() => reveal(shown)} canWrite=${canWrite} denied=${failed} make=${make} other=${other}
+        reveal=${() => reveal(shown)} canWrite=${canWrite} denied=${failed} make=${make} other=${other} showHidden=${showHidden}
         gone=${setRemoval} goUp=${() => go(names.parent(shown))} />`}
     </main>`;
 }
@@ -219,20 +237,17 @@ const Choice = ({ home }) => html`
   </div>`;
 
 // Tools are the buttons above the tree.
-/** @param {Pick<DetailProps, 'api' | 'canWrite' | 'make'> & {tree: Tree, at: Place, failed(error: Failure): void}} props */
-function Tools({ api, tree, at, canWrite, make, failed }) {
+/** @param {Pick<DetailProps, 'api' | 'canWrite' | 'make'> & {tree: Tree, at: Place, showHidden(shown: boolean): void}} props */
+function Tools({ api, tree, at, canWrite, make, showHidden }) {
   const above = nearest(tree, at.key);
   /** @param {Targeted<HTMLInputElement>} event */
-  function showHidden(event) {
-    tree.hidden = event.target.checked;
-    tree.reload().catch(failed);
-  }
+  const choose = (event) => showHidden(event.target.checked);
   return html`
     <div class="tools">
       ${canWrite && html`<button onClick=${() => make(false, above)}>New key</button>`}
       ${canWrite && api.makeDir && html`<button onClick=${() => make(true, above)}>New directory</button>`}
       ${tree.hidden !== undefined && !api.session.restricted && html`
-        <label title="Names that begin with _"><input type="checkbox" checked=${tree.hidden} onChange=${showHidden} /> hidden</label>`}
+        <label title="Names that begin with _"><input type="checkbox" checked=${tree.hidden} onChange=${choose} /> hidden</label>`}
     </div>`;
 }
 

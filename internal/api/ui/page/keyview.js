@@ -4,18 +4,18 @@ import { download } from './download.js';
 import { editingOf } from './editing.js';
 import { Conflict, Editor, Format } from './editor.js';
 import { Later } from './later.js';
+import { Countdown } from './listing.js';
 import { useCurrent } from './live.js';
 import { RemoveKey } from './remove.js';
 import { duration, hex, left, maxShown, size as sizeOf } from './text.js';
 
 /** @typedef {'Rename' | 'ChangeTTL' | 'RemoveKey'} Question */
 
-// isLarge takes the size of a response, in which base64 takes a third more.
-export const isLarge = (size = 0) => size > maxShown * 1.4;
+export const isLarge = (size = 0) => size > maxShown;
 
 // KeyView shows a key, and changes it if the page and the user may.
-/** @param {DetailProps & {size: number, saved(): void}} props */
-export function KeyView({ api, tree, name, size, canWrite, denied, gone, goUp, saved }) {
+/** @param {DetailProps & {size: number, expiration?: string, saved(): void}} props */
+export function KeyView({ api, tree, name, size, expiration, canWrite, denied, gone, goUp, saved }) {
   const [, render] = useState(0);
   const [e] = useState(() => editingOf(api, name));
   const [asking, setAsking] = useState(/** @type {Question | null} */ (null));
@@ -59,7 +59,13 @@ export function KeyView({ api, tree, name, size, canWrite, denied, gone, goUp, s
       api=${api} edit=${e} close=${close} />`;
 
   if (large || (e.node && e.node.bytes.length > maxShown)) {
-    return html`<p>This value has more than 1 MB, too much to show.</p>
+    const node = large || !e.node ? { key: name, expiration } : e.node;
+    return html`
+      <p class="dim">
+        ${node.expiration && html`<strong class="ttl">expires in <${Countdown} node=${node} /></strong> · `}
+        ${e.node?.lease && html`<${api.Lease} key=${e.node.lease} id=${e.node.lease} /> · `}
+        ${sizeOf(large ? size : e.node?.bytes.length ?? 0)}</p>
+      <p>This value has more than 1 MB, too much to show.</p>
       <p role="status">${e.note}</p>
       <div class="buttons">${actions}</div>${dialog}`;
   }
@@ -71,7 +77,7 @@ export function KeyView({ api, tree, name, size, canWrite, denied, gone, goUp, s
       ? html`<p>This value is not text, so it cannot be edited here.</p><pre class="hex" tabindex="0">${hex(e.node.bytes)}</pre>`
       : html`<${Editor} edit=${e} writable=${writable} />`}
     ${e.theirs && html`<${Conflict} edit=${e} />`}
-    <p role="status" class=${e.note && e.doubts.size ? 'note' : ''}>${e.note}</p>
+    <p role="status" class=${e.note && e.doubts.size ? 'note' : ''}>${e.saving ? 'Saving…' : e.note}</p>
     <div class="buttons">
       ${writable && e.node.text !== null && !e.theirs && html`
         <button class=${e.dirty || e.gone ? 'primary' : ''} disabled=${!e.dirty && !e.gone && !e.indented || e.saving}

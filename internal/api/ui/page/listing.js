@@ -2,12 +2,13 @@
 import { html, useEffect, useLayoutEffect, useReducer, useRef, useState } from 'preact';
 import { isAbsent, removed } from './api.js';
 import { Excerpt } from './excerpt.js';
+import { LeftOut } from './leftout.js';
 import { mayPass, useCurrent } from './live.js';
 import { duration, left, renewalPause } from './text.js';
 
 const pageSize = 50;
 
-/** @typedef {Contents & {from: string}} Page from is where it begins */
+/** @typedef {Contents & {from: string, mayHide: boolean}} Page from is where it begins */
 
 // concerns reports whether an event may change a page. A new value of a key elsewhere does not.
 /** @param {Api} api @param {string} dir @param {Contents | undefined} page @param {Change} event */
@@ -19,6 +20,11 @@ function concerns({ names, version }, dir, page, event) {
   return !page || isNew || removed(event) || page.nodes.some((node) => node.key === key);
 }
 
+// mayHide reports whether a directory may have hidden keys. Only root can find that out.
+/** @param {Api} api @param {string} dir */
+const mayHide = async (api, dir) => api.session.restricted
+  || api.contents(dir, { from: '', hidden: true, limit: 1, known: [] }).then(({ nodes }) => nodes.length > 0, () => true);
+
 /** @type {(api: Api, dir: string, from: string, hidden?: boolean) => Source<Page>} */
 const pageOf = (api, dir, from, hidden) => ({
   async read(_, last) {
@@ -26,7 +32,7 @@ const pageOf = (api, dir, from, hidden) => ({
       if (isAbsent(error) && api.session.roots.some(({ key }) => key === dir)) return { nodes: [], next: '' };
       throw error;
     });
-    return { ...page, from };
+    return { ...page, from, mayHide: hidden === false && !from && !page.nodes.length && await mayHide(api, dir) };
   },
   concerns: (event, page) => concerns(api, dir, page, event),
   pause: (page) => Math.min(...page.nodes.map(renewalPause)),
@@ -38,8 +44,8 @@ function explain(error) {
   return isAbsent(error) ? 'This directory is gone.' : `This list is not up to date: ${error.message}`;
 }
 
-/** @param {{api: Api, name: string, tree: Tree}} props */
-export function Listing({ api, name, tree }) {
+/** @param {{api: Api, name: string, tree: Tree, showHidden(): void}} props */
+export function Listing({ api, name, tree, showHidden }) {
   const [starts, setStarts] = useState(['']); // of the pages up to the wanted one
   const [shown, setShown] = useState(name !== api.names.top); // others may be watching when the page opens
   const from = starts[starts.length - 1];
@@ -58,7 +64,8 @@ export function Listing({ api, name, tree }) {
         <span class="dim" role="status">Page ${starts.length}</span>
         <button aria-disabled=${!next} onClick=${() => next && page?.from === from && setStarts([...starts, next])}>Next</button>
       </div>`}
-      ${!error && !nodes.length && html`<p class="dim">${from ? 'No more keys.' : emptyText(api, name)}</p>`}
+      ${!error && !nodes.length && html`<p class="dim">${from ? 'No more keys.' : emptyText(api, name, page?.mayHide)}</p>`}
+      ${!error && page?.mayHide && html`<${LeftOut} api=${api} showHidden=${showHidden} />`}
       ${nodes.length > 0 && html`<table class="keys" aria-label="Contents">
         <thead><tr><th class="key">name</th><th>
           ${shown ? 'value' : html`<button onClick=${() => setShown(true)}>Show values</button>`}
@@ -80,7 +87,11 @@ export const Roots = ({ api, name, nodes }) => nodes.length > 0 && html`
     <td class="wide dim">${node.dir && 'directory'}</td></tr>`)}</tbody></table>`;
 
 /** @param {Api} api @param {string} dir */
-function emptyText({ names, version }, dir) {
+function emptyText({ names, version }, dir, mayHide = false) {
+  if (mayHide) return 'This directory has no visible keys.';
+  if (dir !== names.top && version === 'v3') {
+    return html`This directory is empty. <a href=${names.searchLink(names.typed(dir))}>Search for its name</a>`;
+  }
   if (dir !== names.top) return 'This directory is empty.';
   if (version === 'v3') return 'Nothing is stored in v3. Its first key closes the way back to etcd 2.3.';
   return html`Nothing is stored yet. Try <code>pando set /greeting hello</code>, and the key appears here.`;

@@ -1,5 +1,5 @@
 // The names of keys of the v2 API, as the page needs them. v3/names.js has functions of the same names.
-import { toBytes, toText, visibleName } from './escapes.js';
+import { forURL, toBytes, toName, visibleName } from './escapes.js';
 
 export const home = '#';
 export const access = '#access';
@@ -22,30 +22,26 @@ export const typed = (key) => key;
 /** @type {Rename} */
 export const asBytes = (key) => toBytes(key);
 /** @type {Rename} */
-export function fromBytes(bytes) {
-  const text = toText(bytes);
-  if (text === null) throw new Error('The page can write only names in UTF-8.');
-  return fromText(text);
-}
+export const fromBytes = (bytes) => fromText(toName(bytes));
 
 // hasDots reports whether a path has the name . or .., which a browser would resolve in a URL.
 /** @param {string} path */
 export const hasDots = (path) => /\/\.\.?(\/|$)/.test(path);
 
+/** @type {Rename} */
+const encode = (text) => (/\p{Surrogate}/u.test(text) ? forURL(toBytes(text)) : encodeURIComponent(text));
+
 // link is the address of a key within this page.
 /** @type {Rename} */
-export const link = (key) => '#' + key.split('/').map(encodeURIComponent).join('/');
+export const link = (key) => '#' + key.split('/').map(encode).join('/');
 /** @type {(text: string, values?: boolean) => string} */
-export const searchLink = (text, values) => `#${values ? 'values' : 'search'}=${encodeURIComponent(text)}`;
+export const searchLink = (text, values) => `#${values ? 'values' : 'search'}=${encode(text)}`;
 
-// unescape is decodeURIComponent for what may have been typed by hand, with a % that stands for itself.
+// unescape reads an address. If that was typed by hand, a % may stand for itself.
 /** @type {Rename} */
 export function unescape(text) {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  if (/%(?![\da-f]{2})/i.test(text)) return text;
+  return toName(toBytes(text).replace(/%(..)/g, (_, code) => String.fromCharCode(parseInt(code, 16))));
 }
 
 // place is what an address says: {key}, {search, values}, {access}, or nothing.

@@ -1,8 +1,8 @@
 // The questions before a removal, and the line after it.
-import { html, useEffect, useState } from 'preact';
+import { html, useEffect, useRef, useState } from 'preact';
 import { Dialog, useOutcome } from './dialogs.js';
 import { Later } from './later.js';
-import { useCurrent } from './live.js';
+import { mayPass, useCurrent } from './live.js';
 import { explained } from './outcome.js';
 import { keyCount } from './text.js';
 
@@ -60,12 +60,25 @@ export function RemoveAll({ api, name, close, done, gone }) {
 
 const loadUndo = async () => (await import('./undo/dialog.js')).UndoRemoval;
 
+// useEndWithItsData calls end if the server's history lacks a removal after a gap in the watch. The server
+// has then lost its data or gone back to a backup, and an undo would change keys that the user has never seen.
+/** @param {Api} api @param {Removal} removal @param {() => void} end */
+function useEndWithItsData(api, removal, end) {
+  const reads = useRef(0);
+  /** @param {AbortSignal} signal */
+  const read = async (signal) => !reads.current++ || (await import('./undo/dialog.js')).wasRemoved(api, removal, signal);
+  const { answer, error } = useCurrent({ read, concerns: () => false }, []);
+  const over = error ? !mayPass(error) : answer === false;
+  useEffect(() => { if (over) end(); }, [over]);
+}
+
 // Removed says what was removed, and offers to undo that.
 /** @param {Removal & {api: Api, close(): void}} props */
 export function Removed({ api, name, keys, index, close }) {
   const [asking, setAsking] = useState(false);
   /** @type {Kept<import('./undo/dialog.js').Outcome>} */
   const [outcome, setOutcome] = useOutcome('Undo');
+  useEndWithItsData(api, { name, index }, close);
   const title = html`<bdi>${api.names.title(name)}</bdi>`;
   return html`
     <div class="note buttons" role="group" aria-label="Removal">

@@ -3,15 +3,17 @@ import { html, useLayoutEffect, useReducer, useRef, useState } from 'preact';
 import { ApiError, isAbsent, isGap, removed } from './api.js';
 import { Excerpt, briefOf, marked } from './excerpt.js';
 import { Later } from './later.js';
+import { LeftOut } from './leftout.js';
 import { listen, useCurrent } from './live.js';
 import { keyCount } from './text.js';
 
 const maxHits = 500;
+const maxRanked = 20000; // hits in names, among which the best are shown
 const maxElsewhere = 10; // hits of the other API
 
 /**
  * @typedef {{hits: Brief[], values?: boolean, done?: boolean, more?: boolean}} Result
- * @typedef {Pick<DetailProps, 'api' | 'other'> & {text: string, hidden?: boolean, values?: boolean}} Asked
+ * @typedef {Pick<DetailProps, 'api' | 'other'> & {text: string, hidden?: boolean, values?: boolean, showHidden?(): void}} Asked
  */
 
 // hitsIn searches one root of the tree. The APIs search only below directories.
@@ -38,6 +40,15 @@ function outdates({ names, decode }, text, { hits, values }, event) {
   return !!values && !!decode(event.node).text?.toLowerCase().includes(wanted);
 }
 
+// bestFirst moves the keys whose own name is the text to the front.
+/** @param {Api} api @param {string} text @param {Brief[]} hits */
+function bestFirst({ names }, text, hits) {
+  const ending = '/' + text.toLowerCase().replace(/^\//, '');
+  /** @param {Brief} hit */
+  const isExact = ({ key }) => ('/' + names.typed(key)).toLowerCase().endsWith(ending);
+  return [...hits.filter(isExact), ...hits.filter((hit) => !isExact(hit))];
+}
+
 // useHits returns the hits in the user's directories as they are found. If no name has the text, it
 // searches the values. A search can be costly, so a change of the keys only marks the result as outdated.
 // After a gap in the watch it searches again, and the old hits stay until that search is done.
@@ -61,15 +72,17 @@ function useHits({ api, text, values, hidden }, most) {
       if (signal.aborted) return;
       if (done) finished.current = signal;
       else if (finished.current === signal) return;
-      setResult({ hits: found.slice(0, most), values: inValues, more: found.length > most, done });
+      const more = found.length > most;
+      setResult({ hits: (more && !inValues ? bestFirst(api, text, found) : found).slice(0, most), values: inValues, more, done });
     }
     async function scan() {
       if (!roots.length || (barred && roots[0].key === api.names.top)) throw new ApiError(401, { message: note });
+      const enough = inValues || most < maxHits ? most : maxRanked;
       for (const root of roots) {
         try {
-          for await (const nodes of hitsIn(api, root, text, { most: most + 1, values: inValues, hidden })) {
+          for await (const nodes of hitsIn(api, root, text, { most: enough + 1, values: inValues, hidden })) {
             found.push(...nodes);
-            if (signal.aborted || found.length > most) return;
+            if (signal.aborted || found.length > enough) return;
             show(false);
           }
         } catch (error) {
@@ -120,6 +133,7 @@ export function Matches(asked) {
     ${!counted && !noName && hits.length > 0 && html`<p role="status">It is a part of these paths:</p>`}
     ${error && html`<p class="bad" role="alert">The search failed: ${error.message}</p>`}
     <${Hits} ...${asked} hits=${hits} values=${values} />
+    ${done && !error && asked.hidden === false && html`<${LeftOut} api=${api} showHidden=${asked.showHidden} />`}
     ${done && (noName || !hits.length) && other && html`<${Later} load=${() => other().then(viewOf)} />`}
     ${!noName && html`
       <p><a href=${api.names.searchLink(text, !values)}>Search ${values ? 'names' : 'values'} instead</a></p>`}`;

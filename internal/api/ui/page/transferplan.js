@@ -36,6 +36,24 @@ function changesOf({ title }, items, there) {
   });
 }
 
+// checkLasting throws if a file wants a key for good, and the server has that value with a TTL or a lease.
+// Writing the key would make a lock permanent, and leaving it would lose an imported key.
+/** @param {Names} names @param {Item[]} items @param {Map<string, Existing>} there */
+function checkLasting({ title }, items, there) {
+  for (const item of items) {
+    const old = there.get(item.key);
+    if (item.dir || item.ttl || item.expires || !old || !sameBytes(old, item)) continue;
+    if (old.expiration || old.lease) throw new Error(`${title(item.key)} has that value already, but expires. Remove its TTL first.`);
+  }
+}
+
+// ttlNote says so if a directory expires in the source, but is there already and stays permanent.
+/** @param {Names} names @param {Item[]} items @param {Map<string, Existing>} there */
+function ttlNote({ title }, items, there) {
+  const dir = items.find((item) => item.dir && item.ttl && there.has(item.key) && !there.get(item.key)?.expiration);
+  return dir ? `The directory ${title(dir.key)} exists already, so it does not get the TTL of its source. ` : '';
+}
+
 // checkTree throws if a key with a value would have keys below it. Its keys are bytes.
 /** @param {Item[]} old @param {Item[]} added */
 function checkTree(old, added) {
@@ -84,6 +102,7 @@ export async function planOf(api, dir, fields) {
   const nodes = await bulk.existing(to, items);
   const there = byKey(nodes);
   const changes = changesOf(names, items, there);
+  if (fields.file) checkLasting(names, items, there);
   const barred = await unwritable(api, changes.map(({ key, dir: isDir }) => (isDir ? names.inside(key) : key)));
   if (barred) throw new Error(`You may not change ${names.title(barred)}.`);
   const found = await surroundingsOf(api, to).catch(() => null); // the user may lack rights in the other API
@@ -94,6 +113,6 @@ export async function planOf(api, dir, fields) {
   else checkShared(changes, surroundings);
   return {
     changes: changes.map((change) => ({ ...change, effect: effectOf(api, change, there, surroundings) })),
-    note: missing + note + (found ? '' : unseenNote),
+    note: missing + ttlNote(names, items, there) + note + (found ? '' : unseenNote),
   };
 }

@@ -1,5 +1,5 @@
 // The tree as far as it has been opened. Directories come in parts, and follow the events.
-import { indexOf, isAbsent, list, removed, rootOf } from './api.js';
+import { indexOf, isAbsent, list, removed, rootOf, session } from './api.js';
 import * as names from './names.js';
 
 const { base, endsWith, parent } = names;
@@ -11,6 +11,9 @@ const [kept, maxKept] = [1000, 100000]; // recent events: always, and while a di
 // drawDelay is how many ms events are collected for one render. A render for each could not keep
 // up with a busy server.
 export const drawDelay = 100;
+
+// withHidden is the query of the page's address while hidden keys are shown, so that a reload keeps that choice.
+export const withHidden = '?hidden';
 
 /** @param {string} key */
 const isHidden = (key) => base(key).startsWith('_');
@@ -26,7 +29,7 @@ export class Tree {
   /** @type {Set<(nothing: null) => void>} */ unanswered = new Set(); // each function gives up one read
   /** @type {Row[] | null} */ listed = null;
   /** @type {number | null} */ timer = null;
-  /** @type {boolean | undefined} */ hidden = false;
+  /** @type {boolean | undefined} */ hidden = !session.restricted && location.search === withHidden;
   /** @type {string | undefined} */ cluster; // its ID, according to the last watch
   index = 0; // of the store: what is shown is at least that new
   since = 0; // recent has all events after this index; 0 until the watch begins

@@ -52,7 +52,7 @@ function* inKey(keys, hasDraft) {
   const conflict = textOf('.conflict');
   if (hasDraft && !editor) yield `the draft of ${key} is not shown`;
   if (typeof value !== 'string') {
-    const offersChanges = editor ? text.includes('Set TTL') : !/no such key|was removed|is gone|is empty/.test(text);
+    const offersChanges = editor ? text.includes('Set TTL') : !/no such key|was removed|is gone|is empty|no visible keys/.test(text);
     if (offersChanges) yield `${key} is not shown as missing`;
   } else if (!editor || text.includes('This key was removed')) yield `${key} is not shown`;
   else if (conflict ? !conflict.includes(value) : editor.value !== value && !text.includes('Discard')) yield `${key} shows ${editor.value}, not ${value}`;

@@ -1,11 +1,12 @@
 // The history of a key or a directory, and the way from there to an undo.
-import { html, useLayoutEffect, useState } from 'preact';
+import { html, useLayoutEffect, useReducer, useState } from 'preact';
+import { isGap } from '../api.js';
 import { Dialog, useOutcome } from '../dialogs.js';
 import { editingOf, toEditor } from '../editing.js';
 import { visible } from '../escapes.js';
 import { listen } from '../live.js';
 import { AskTime, Undo } from '../undo/dialog.js';
-import { choices, covers, scopeOf } from '../undo/scopes.js';
+import { choices, covers, scopeOf, titleOf } from '../undo/scopes.js';
 import { Gaps, Refusal } from './common.js';
 import { historyOf } from './history.js';
 import { Lines } from './lines.js';
@@ -16,16 +17,19 @@ const [few, many] = [100, 1000]; // lines at first, and on request
  * @typedef {import('../undo/dialog.js').Target} Target
  * @typedef {import('../undo/dialog.js').Outcome} Outcome
  * @typedef {import('./history.js').Answer} Answer
- * @typedef {{api: Api, name: string, kind?: 'key' | 'dir' | 'missing', saves: number, canWrite: boolean}} Props
+ * @typedef {{api: Api, name: string, kind?: 'key' | 'dir' | 'missing', saves: number, canWrite: boolean,
+ *   gone: DetailProps['gone']}} Props
  */
 
 // useHistory keeps its answer until it is asked again or the user saves: lines that move would make
-// people undo the wrong one. newer says that there is more by now.
+// people undo the wrong one. newer says that there is more by now. After a gap in the watch the lines
+// are read again, because they may be those of a server that has lost its data. breaks counts the gaps.
 /** @param {Props} props */
 function useHistory({ api, name, kind, saves }) {
   const [asked, setAsked] = useState({ last: few });
   const [found, setFound] = useState(/** @type {Answer & {name: string} | null} */ (null));
   const [latest, setLatest] = useState(0); // the index of the last event
+  const [breaks, countBreak] = useReducer((n) => n + 1, 0);
   useLayoutEffect(() => {
     if (!kind) return undefined;
     const abort = new AbortController();
@@ -39,20 +43,20 @@ function useHistory({ api, name, kind, saves }) {
         setFound({ name, ...answer });
       }
     })();
-    const stop = listen(({ action, node }) => {
-      if (action === 'resumed') return;
-      const changed = scopeOf(api, node.key);
-      if (!node.key || covers(api, shown, changed) || covers(api, changed, shown)) setLatest(node.modifiedIndex || Infinity);
+    const stop = listen((event) => {
+      if (isGap(event)) return countBreak();
+      const changed = scopeOf(api, event.node.key);
+      if (covers(api, shown, changed) || covers(api, changed, shown)) setLatest(event.node.modifiedIndex);
     });
     return () => {
       abort.abort();
       stop();
     };
-  }, [name, asked, kind, saves]);
+  }, [name, asked, kind, saves, breaks]);
   /** @param {number} [last] */
   const ask = (last) => setAsked((old) => ({ last: last ?? old.last }));
   const newer = latest > (found?.records.find((line) => line.index)?.index ?? 0);
-  return { answer: found?.name === name ? found : null, newer, last: asked.last, ask };
+  return { answer: found?.name === name ? found : null, newer, last: asked.last, ask, breaks };
 }
 
 /** @param {Api} api @param {string} name @param {string} text */
@@ -66,10 +70,10 @@ function putInEditor(api, name, text) {
 // Changes outlives a change of name, so that an undo goes on when its key turns into a directory.
 /** @param {Props} props */
 export function Changes(props) {
-  const { api, name, kind, canWrite } = props;
-  const { answer, newer, last, ask } = useHistory(props);
+  const { api, name, kind, canWrite, gone } = props;
+  const { answer, newer, last, ask, breaks } = useHistory(props);
   const [dialog, setDialog] = useState(/** @type {Target | 'time' | null} */ (null));
-  /** @type {Kept<Outcome>} */
+  /** @type {Kept<Outcome & {breaks: number}>} */
   const [outcome, setOutcome] = useOutcome('Undo');
   const [earlier, setEarlier] = useState(/** @type {string | null} */ (null)); // the value that is to replace unsaved text
   useLayoutEffect(() => {
@@ -80,7 +84,8 @@ export function Changes(props) {
   const close = () => setDialog(null);
   /** @param {Outcome} result */
   function report(result) {
-    setOutcome(result);
+    setOutcome({ ...result, breaks });
+    if (result.back) gone(null); // the undo of the last removal would now undo this one too
     ask();
   }
   /** @param {Line} line */
@@ -94,11 +99,12 @@ export function Changes(props) {
   const { records, versions, gaps, omitted = 0, older, wrong, error } = answer ?? {};
   const mayUndo = canWrite && !api.session.readOnly && error?.status !== 404;
   return html`
-    <p role="status" class=${outcome?.complete === false ? 'bad' : ''}>${outcome?.text ?? (!answer && 'Asking the members…')}</p>
+    <p role="status" class=${outcome?.complete === false ? 'bad' : ''}>
+      ${outcome ? html`Undo of <bdi>${titleOf(outcome.scope)}</bdi>: ${outcome.text}` : !answer && 'Asking the members…'}</p>
     ${answer && html`<div class="buttons">
       <button onClick=${() => ask()}>${newer ? 'Show newer changes' : 'Refresh'}</button>
       ${mayUndo && html`<button onClick=${() => setDialog('time')}>Go back to a time</button>`}
-      ${outcome?.back && html`<button onClick=${() => setDialog(outcome.back)}>Take the undo back</button>`}
+      ${outcome?.back && outcome.breaks === breaks && html`<button onClick=${() => setDialog(outcome.back)}>Take the undo back</button>`}
     </div>`}
     ${error && html`<${Refusal} error=${error} what="who changed a key" />`}
     <${Gaps} gaps=${gaps} />

@@ -2,8 +2,9 @@
 import { html, useLayoutEffect, useState } from 'preact';
 import { now, unwritable } from '../api.js';
 import { Dialog } from '../dialogs.js';
-import { readable, toText, visible } from '../escapes.js';
+import { readable, toName, visible } from '../escapes.js';
 import { isAbort } from '../outcome.js';
+import { apply } from './apply.js';
 import { TooLarge } from './limits.js';
 import { moment } from './past.js';
 import { planOf } from './plan.js';
@@ -13,14 +14,14 @@ import { commandFor, scopeOf, titleOf } from './scopes.js';
 /**
  * @typedef {{scopes: Scope[], before: number, when: string}} Target when is before in words
  * @typedef {{steps: Step[], kept: number, sharedSince: number, index: number}} Planned index is that of the present
- * @typedef {{text: string, complete: boolean, back: Target | null}} Outcome back undoes the undo
+ * @typedef {{scope: Scope, text: string, complete: boolean, back: Target | null}} Outcome back undoes the undo
  */
 
 // checkRights throws if the user may not make all steps.
 /** @param {Api} api @param {Step[]} steps */
 async function checkRights(api, steps) {
   const keys = steps.map(({ key, then, now }) => (
-    api.version === 'v2' ? (toText(key) ?? key) + ((then ?? now)?.dir ? '/' : '') : key));
+    api.version === 'v2' ? toName(key) + ((then ?? now)?.dir ? '/' : '') : key));
   const barred = await unwritable(api, keys);
   if (barred) throw new Error(`You may not change ${readable(steps[keys.indexOf(barred)].key)}.`);
 }
@@ -57,25 +58,24 @@ export function Undo({ api, scopes, before, when, close, report }) {
   /** @param {Fields} _ @param {AbortSignal} signal */
   async function write(_, signal) {
     if (!plan) return;
-    let made = 0;
+    /** @type {Fate[]} */
+    const fates = [];
     /** @type {Failure | undefined} */
     let failure;
-    /** @type {string[]} */
-    const stale = [];
     setProgress(0);
     try {
-      for await (const results of (await api.loadUndo()).apply(plan.steps, signal)) {
-        made += results.filter(({ done }) => done).length;
-        stale.push(...results.filter(({ done }) => !done).map(({ step }) => step.key));
-        setProgress(made + stale.length);
+      for await (const some of apply(await api.loadUndo(), plan.steps, signal)) {
+        fates.push(...some);
+        setProgress(fates.length);
       }
     } catch (error) {
       failure = error;
     }
+    const made = fates.filter(({ fate }) => fate === 'done').length;
     const unknown = !!failure?.unknown;
     const stopped = failure ? `Stopped${isAbort(failure) ? '' : ': ' + visible(failure.message)}. ` : '';
     const back = made || unknown ? { scopes: [scope], before: plan.index + 1, when: 'before the undo' } : null;
-    report({ text: stopped + outcomeOf(made, count, stale, unknown), complete: made === count, back });
+    report({ scope, text: stopped + outcomeOf(plan, fates, unknown), complete: made === count, back });
   }
 
   const writing = progress >= 0;
@@ -91,6 +91,13 @@ export function Undo({ api, scopes, before, when, close, report }) {
       ${plan && html`<${Preview} api=${api} ...${plan} />`}
       ${writing && html`<label>${progress} of ${count} <progress value=${progress} max=${count}></progress></label>`}
     <//>`;
+}
+
+// wasRemoved reports whether the server's history has the removal of a key or directory at an index.
+/** @param {Api} api @param {Removal} removal @param {AbortSignal} signal */
+export async function wasRemoved(api, { name, index }, signal) {
+  const { exists } = await api.loadUndo();
+  return await exists(scopeOf(api, name), index - 1, signal) && !await exists(scopeOf(api, name), index, signal);
 }
 
 // UndoRemoval is the undo of a key or directory that the page has removed.

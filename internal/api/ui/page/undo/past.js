@@ -78,7 +78,7 @@ export async function nodeAt(request, key, query, signal) {
  * @returns {Promise<Snapshot>}
  */
 export async function treeAt({ request, session }, key, query, signal) {
-  const { answer: { node, past }, lacksHidden } = await withHidden((hidden) => (
+  const { answer: { node, past, errorCode, cause = '' }, lacksHidden } = await withHidden((hidden) => (
     nodeAt(request, asDir(key, session), { recursive: true, hidden, ...query }, signal)), session);
   const nodes = (node ? flatten(node) : [])
     .map((one) => ({ ...one, key: toBytes(one.key ?? '/', one.key64), nodes: undefined }))
@@ -89,6 +89,7 @@ export async function treeAt({ request, session }, key, query, signal) {
     index: past.index,
     nodes,
     lacksHidden,
+    blockedBy: errorCode === codes.notADirectory && toBytes(cause) !== key ? toBytes(cause) : undefined,
     shares: (past.shares ?? []).map((name) => toBytes(name)),
     expires: (name) => !!past.expiresAbove || [name, ...above(name)].some((part) => timed.has(part)),
   };

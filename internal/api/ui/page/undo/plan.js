@@ -14,8 +14,8 @@ const sameValue = (a, b) => a.value === b?.value && a.value64 === b?.value64;
 /** @type {(a: Step, b: Step) => number} */
 const inOrder = (a, b) => (a.key < b.key ? -1 : 1);
 
-// planOf returns the steps from now back to then: first the removal of keys, then that of
-// directories, the deepest first, and then the rest. kept counts the keys that expire in either
+// planOf returns the steps from now back to then, in the order of the preview: the removal of keys, then
+// that of directories, the deepest first, and then the rest. kept counts the keys that expire in either
 // state. They get no step, because an old lock must not come back. sharedSince counts the
 // keys that stay because their directory has been shared since: the other API may have had them.
 /** @type {(then: Snapshot, now: Snapshot) => {steps: Step[], kept: number, sharedSince: number}} */

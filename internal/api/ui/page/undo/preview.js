@@ -60,19 +60,31 @@ export function Preview({ api, steps, kept, sharedSince, lacksHidden }) {
   const [[summary, list]] = useState(() => [summaryOf(steps), html`<${Steps} api=${api} steps=${steps} />`]);
   return html`
     <p role="status">${summary}
-      ${kept > 0 && ` ${keyCount(kept)} with a TTL or a lease ${kept === 1 ? 'is' : 'are'} left alone.`}
+      ${leftAlone(kept)}
       ${sharedSince > 0 && ` Not removed: ${keyCount(sharedSince)} that a later share may have copied from the other API.`}</p>
     ${lacksHidden && html`<p class="dim">${hiddenNote}</p>`}
     ${steps.length > 0 && list}`;
 }
 
-// outcomeOf says how far an undo has come. stale are the keys that had changed since its preview.
-/** @param {number} made @param {number} planned @param {string[]} stale @param {boolean} unknown */
-export function outcomeOf(made, planned, stale, unknown) {
-  const count = made === planned ? changeCount(made) : `${made} of ${changeCount(planned)}`;
-  const sentence = `${count} ${planned === 1 ? 'was' : 'were'} made${unknown ? ', and perhaps more' : ''}.`;
-  if (!stale.length) return sentence;
-  const named = stale.slice(0, maxNamed).map((key) => isolated(readable(key))).join(', ');
-  const more = stale.length > maxNamed ? ` and ${stale.length - maxNamed} more` : '';
-  return `${sentence} Changed since the preview, and so left alone: ${named}${more}.`;
+// leftAlone counts the keys that an undo does not touch, because they expire.
+/** @param {number} kept */
+const leftAlone = (kept) => (kept ? ` ${keyCount(kept)} with a TTL or a lease ${kept === 1 ? 'is' : 'are'} left alone.` : '');
+
+// namesOf names the first of some keys.
+/** @param {Fate[]} fates */
+function namesOf(fates) {
+  const named = fates.slice(0, maxNamed).map(({ step }) => isolated(readable(step.key))).join(', ');
+  return fates.length > maxNamed ? `${named} and ${fates.length - maxNamed} more` : named;
+}
+
+// outcomeOf says how far an undo has come, and which keys are not as they were.
+/** @param {{steps: Step[], kept: number}} plan @param {Fate[]} fates @param {boolean} unknown */
+export function outcomeOf({ steps: { length: planned }, kept }, fates, unknown) {
+  const [done, stale, refused, spared] = ['done', 'stale', 'refused', 'kept'].map((wanted) => fates.filter(({ fate }) => fate === wanted));
+  const count = done.length === planned ? changeCount(planned) : `${done.length} of ${changeCount(planned)}`;
+  let text = `${count} ${planned === 1 ? 'was' : 'were'} made${unknown ? ', and perhaps more' : ''}.`;
+  if (stale.length) text += ` Changed since the preview, and so left alone: ${namesOf(stale)}.`;
+  if (refused.length) text += ` Refused: ${namesOf(refused)} (${visible(refused[0].refusal?.message ?? '')}).`;
+  if (spared.length) text += ` Left alone, because a key that may replace them could not be written: ${namesOf(spared)}.`;
+  return text + leftAlone(kept);
 }

@@ -1,5 +1,5 @@
 // What an undo can be about, and how that is written for people and for the command line.
-import { forShell, readable, toBytes, toText } from '../escapes.js';
+import { forShell, readable, toBytes, toName } from '../escapes.js';
 import { dirOf, end, isDir, prefixOf } from '../v3/names.js';
 
 // scopeOf is the scope of a key or directory that the page shows.
@@ -9,9 +9,9 @@ export function scopeOf(api, name) {
   return isDir(name) ? { key: prefixOf(name), prefix: true } : { key: name };
 }
 
-// nameOf is the reverse of scopeOf. It is null for a v2 key that is not UTF-8.
-/** @type {(api: Api, scope: Scope) => string | null} */
-export const nameOf = (api, { key, prefix }) => (api.version === 'v2' ? toText(key) : prefix ? dirOf(key) : key);
+// nameOf is the reverse of scopeOf.
+/** @type {(api: Api, scope: Scope) => string} */
+export const nameOf = (api, { key, prefix }) => (api.version === 'v2' ? toName(key) : prefix ? dirOf(key) : key);
 
 // changedBy is what a line of the history has changed. It is null for a range that is no prefix,
 // and for a key of which only the beginning was recorded.

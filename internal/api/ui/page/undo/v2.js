@@ -1,6 +1,8 @@
 // Undo for the v2 API. v3.js has functions of the same names.
-import { asDir, codes, request, session, urlOf, written } from '../api.js';
-import { forURL, toBytes } from '../escapes.js';
+import {
+  asDir, codes, decode, keyURL, makeDir, opOn, remove, request, session, transact, write as writeKey, written,
+} from '../api.js';
+import { readable, toName } from '../escapes.js';
 import { checkSize } from './limits.js';
 import { nodeAt, treeAt } from './past.js';
 
@@ -20,6 +22,9 @@ export async function read({ key }, index, signal) {
   const now = await treeAt({ request, session }, key, { quorum: true }, signal);
   checkSize({ keys: now.nodes.filter((node) => !node.dir).length });
   if (then.lacksHidden !== now.lacksHidden) throw new Error('Your rights have just changed. Try again.');
+  if (now.blockedBy && then.nodes.length) {
+    throw new Error(`${readable(now.blockedBy)} is a key now, so nothing can be below it. Undo the changes of that key instead.`);
+  }
   return { then, now };
 }
 
@@ -29,27 +34,21 @@ export async function keyAt(key, index, signal) {
   return (await nodeAt(request, key, { limit: 1, index: index < Infinity ? index : undefined }, signal)).node ?? null;
 }
 
-/** @param {KeyNode} node */
-function formOf(node) {
-  return node.dir ? 'dir=true' : 'value=' + forURL(toBytes(node.value ?? '', node.value64));
-}
-
-/** @param {string} url @param {string} body @param {Wanted} signal */
-function put(url, body, signal) {
-  const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
-  return written(url, { method: 'PUT', body, headers }, signal);
-}
+// exists reports whether a scope had any keys at an index.
+/** @type {Undo['exists']} */
+export const exists = async ({ key }, index, signal) => (
+  !!(await nodeAt(request, asDir(key), { limit: 1, values: false, index }, signal)).node);
 
 // removeDirectory removes an empty directory. The API has no condition for that and would take a
 // key of the same name too. So it looks first, and puts back a key that has come in between,
 // even after the signal has ended.
-/** @param {string} key @param {KeyNode} seen @param {AbortSignal} signal */
+/** @param {string} key @param {KeyNode} seen @param {Wanted} signal */
 async function removeDirectory(key, seen, signal) {
-  const { node } = await (await request(urlOf(key, { quorum: true, values: false, limit: 1 }))).json();
+  const { node } = await (await request(keyURL(asDir(key), { quorum: true, values: false, limit: 1 }))).json();
   if (!node.dir || node.modifiedIndex !== seen.modifiedIndex) return false;
-  const { prevNode } = await written(urlOf(key, { dir: true }), { method: 'DELETE' }, signal);
+  const { prevNode } = await written(keyURL(asDir(key), { dir: true }), { method: 'DELETE' }, signal);
   if (prevNode.dir) return true;
-  await put(urlOf(key, { prevExist: false }), formOf(prevNode) + (prevNode.ttl ? `&ttl=${prevNode.ttl}` : ''), null);
+  await writeKey(key, decode(prevNode).bytes, { prevExist: false }, prevNode.ttl, null);
   return false;
 }
 
@@ -57,16 +56,19 @@ async function removeDirectory(key, seen, signal) {
 const conditionOf = (now) => (now ? { prevIndex: now.modifiedIndex } : { prevExist: false });
 
 // take makes a step, unless its key has changed since the preview.
-/** @param {Step} step @param {AbortSignal} signal */
-async function take({ key, then, now }, signal) {
-  const conditional = urlOf(then?.dir ? asDir(key) : key, conditionOf(now));
+/** @type {(step: Step, signal: Wanted) => Promise<Fate>} */
+async function take(step, signal) {
+  const { then, now } = step;
+  const key = toName(step.key);
   try {
-    if (now?.dir) return await removeDirectory(asDir(key), now, signal);
-    if (!then) await written(conditional, { method: 'DELETE' }, signal);
-    else await put(conditional, formOf(then), signal);
-    return true;
+    if (now?.dir) return { step, fate: await removeDirectory(key, now, signal) ? 'done' : 'stale' };
+    if (!then) await remove({ ...now, key }, signal);
+    else if (then.dir) await makeDir(key, 0, signal);
+    else await writeKey(key, decode(then).bytes, conditionOf(now), 0, signal);
+    return { step, fate: 'done' };
   } catch (error) {
-    if (conflicts.includes(error.code)) return false;
+    if (conflicts.includes(error.code)) return { step, fate: 'stale' };
+    if (error.refused) return { step, fate: 'refused', refusal: error };
     throw error;
   }
 }
@@ -80,37 +82,31 @@ function independent(steps) {
 
 // takeAll makes steps in one transaction. It returns false if the server has refused that, and so has
 // written nothing: a key has changed, the server has lower limits, or a member runs etcd.
-/** @param {Step[]} steps @param {AbortSignal} signal */
+/** @param {Step[]} steps @param {Wanted} signal */
 function takeAll(steps, signal) {
-  const ops = steps.map(({ key, then, now }) => {
-    if (!then) return { method: 'DELETE', key64: btoa(key), ...conditionOf(now) };
-    const content = then.dir ? { dir: true } : { value64: btoa(toBytes(then.value ?? '', then.value64)) };
-    return { method: 'PUT', key64: btoa(key), ...content, ...conditionOf(now) };
-  });
-  return written('/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) }, signal)
-    .then(() => true, (error) => (error.certain ? false : Promise.reject(error)));
+  const ops = steps.map(({ key, then, now }) => ({ ...opOn(toName(key), then), ...conditionOf(now) }));
+  return transact(ops, signal).then(() => true, (error) => (error.certain ? false : Promise.reject(error)));
 }
 
 // takeEach makes independent steps a few at a time, each with a request of its own.
-/** @type {Undo['apply']} */
+/** @type {Undo['write']} */
 async function* takeEach(steps, signal) {
   for (let at = 0; at < steps.length; at += atOnce) {
     const some = steps.slice(at, at + atOnce);
     const results = await Promise.allSettled(some.map((step) => take(step, signal)));
     const errors = results.flatMap((r) => (r.status === 'rejected' ? [r.reason] : []));
-    yield results.flatMap((r, i) => (r.status === 'fulfilled' ? [{ step: some[i], done: r.value }] : []));
+    yield results.flatMap((r) => (r.status === 'fulfilled' ? [r.value] : []));
     if (errors.length) throw errors.find((error) => error.unknown) ?? errors[0];
   }
 }
 
-// apply makes steps in their order, and yields some at a time. done is false for a step whose key
-// has changed since the preview. A request costs a browser far more than the server, so many steps
-// share a transaction.
-/** @type {Undo['apply']} */
-export async function* apply(steps, signal) {
+// write makes steps in their order, and yields what has become of some at a time. A request costs a
+// browser far more than the server, so many steps share a transaction.
+/** @type {Undo['write']} */
+export async function* write(steps, signal) {
   for (let at = 0; at < steps.length;) {
     const batch = fitting(independent(steps.slice(at, at + batchSize)));
-    if (batch.length > atOnce && await takeAll(batch, signal)) yield batch.map((step) => ({ step, done: true }));
+    if (batch.length > atOnce && await takeAll(batch, signal)) yield batch.map((step) => ({ step, fate: 'done' }));
     else yield* takeEach(batch, signal);
     at += batch.length;
   }

@@ -2,6 +2,7 @@
 import { forURL } from '../escapes.js';
 import { decode, nodeOf, probe, request, session, transact } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
+import { end } from '../v3/names.js';
 import { checkSize } from './limits.js';
 import { moment, pathInV2, shares, tooLongAgo, treeAt } from './past.js';
 
@@ -26,6 +27,12 @@ async function keysAt({ key, prefix }, revision, signal) {
 /** @type {Undo['keyAt']} */
 export async function keyAt(key, revision, signal) {
   return (await keysAt({ key }, revision < Infinity ? revision : undefined, signal)).nodes[0] ?? null;
+}
+
+/** @type {Undo['exists']} */
+export async function exists({ key, prefix }, revision) {
+  const range = prefix ? { key: btoa(key || '\0'), range_end: btoa(end(key)) } : { key: btoa(key) };
+  return !!(await probe('kv/range', { ...range, revision, count_only: true })).count;
 }
 
 // withTTLs adds the TTLs that shared keys have in v2, which v3 does not show. A hidden key counts as
@@ -56,7 +63,7 @@ export async function read(scope, revision, signal) {
 
 // commit gives each step a transaction of its own within one request, so that a key that has
 // changed holds up no other.
-/** @param {Step[]} steps @param {AbortSignal} signal */
+/** @type {(steps: Step[], signal: Wanted) => Promise<Fate[]>} */
 async function commit(steps, signal) {
   const success = steps.map(({ key: bytes, then, now }) => {
     const key = btoa(bytes);
@@ -64,16 +71,17 @@ async function commit(steps, signal) {
     const write = then ? { request_put: { key, value: then.value64 } } : { request_delete_range: { key } };
     return { request_txn: { compare, success: [write] } };
   });
-  const { responses } = await transact({ success }, signal);
-  return steps.map((step, i) => ({ step, done: !!responses[i].response_txn.succeeded }));
+  try {
+    const { responses } = await transact({ success }, signal);
+    return steps.map((step, i) => ({ step, fate: responses[i].response_txn.succeeded ? 'done' : 'stale' }));
+  } catch (error) {
+    if (steps.length > 1 || !error.refused) throw error;
+    return [{ step: steps[0], fate: 'refused', refusal: error }];
+  }
 }
 
-/** @type {Undo['apply']} */
-export async function* apply(steps, signal) {
-  // In a shared directory, a key that is to go may be in the way of one that is to come.
-  const removals = steps.filter((step) => !step.then);
-  const writes = steps.flatMap((step) => (step.then ? [{ ...step, bytes: decode(step.then).bytes }] : []));
-  for (const part of [removals, writes]) {
-    for await (const { result } of inBatches(part, (some) => commit(some, signal))) yield result;
-  }
+/** @type {Undo['write']} */
+export async function* write(steps, signal) {
+  const sized = steps.map((step) => ({ key: step.key, bytes: step.then && decode(step.then).bytes, step }));
+  for await (const { result } of inBatches(sized, (some) => commit(some.map(({ step }) => step), signal))) yield result;
 }

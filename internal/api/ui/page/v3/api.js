@@ -120,13 +120,15 @@ export function decode(node) {
 
 const missing = (index = 0) => new Refusal(404, { message: 'there is no such key', errorCode: codes.notFound, index });
 
-// look tells what a name is. at is the directory that somebody means who enters its name without a slash.
+// look tells what a name is. at is the directory that somebody means who enters its name without a slash,
+// or the path of a directory that has no keys yet.
 /** @type {Api['look']} */
 export async function look(name) {
   if (isDir(name)) return { dir: true };
   if ((await one(name, { count_only: true })).count) return { size: 0 };
   const below = name.replace(/\/?$/, '/');
   if (readsAll(below) && (await range(below, { limit: 1, keys_only: true })).count) return { at: dirOf(below) };
+  if (readsAll(below) && name === below && name.startsWith('/')) return { at: dirOf(below) };
   throw missing();
 }
 

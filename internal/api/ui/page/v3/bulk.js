@@ -59,7 +59,7 @@ function moved(items, from, to) {
   const expiring = items.filter((item) => item.lease || item.ttl).length;
   const lost = expiring ? `The source has ${keyCount(expiring)} with a lease or a TTL. ` : '';
   return {
-    items: items.map(({ key, bytes }) => ({ key: to + key.slice(from.length), bytes })),
+    items: items.map(({ key, bytes, lease, ttl }) => ({ key: to + key.slice(from.length), bytes, expires: !!(lease || ttl) })),
     note: lost + 'New keys get no lease and never expire. Existing keys keep their lease.',
   };
 }
@@ -121,7 +121,8 @@ export async function* writeAll(changes, signal) {
   }
 }
 
-// inBatches has send write a transaction at a time, and halves its size if the server has lower limits.
+// inBatches has send write a transaction at a time, and halves its size if the server refuses it, as it does
+// with lower limits.
 /**
  * @template {Item} T @template R
  * @param {T[]} changes @param {(batch: T[]) => Promise<R>} send
@@ -133,7 +134,7 @@ export async function* inBatches(changes, send) {
       yield { batch, result: await send(batch) };
       at += batch.length;
     } catch (error) {
-      if (batch.length === 1 || !/too many operations|too large/.test(error.message)) throw error;
+      if (batch.length === 1 || !error.refused) throw error;
       most = batch.length >> 1;
     }
   }
