@@ -3,10 +3,13 @@
 package browser
 
 import (
+	"encoding/json"
 	"testing"
 
+	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
+	"pando/test/program/copies"
 )
 
 func TestRules(t *testing.T) {
@@ -49,6 +52,17 @@ func TestImportsAgree(t *testing.T) {
 	inEachAPI(t, func(t *testing.T, api string) {
 		s, _ := start(t)
 		walk(t, "imports.js", s.Endpoint, api, server.Build(t))
+	})
+}
+
+func TestCopiesAgree(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) {
+		onlyV2InCI(t, api)
+		copies.Run(t, api, true, func(endpoint string, actions []copies.Action) {
+			text, err := json.Marshal(actions)
+			must.Succeed(t, err)
+			walk(t, "copies.js", endpoint, api, string(text))
+		})
 	})
 }
 
