@@ -101,7 +101,7 @@ async function eachRole(user) {
   await admin.remove('/new');
   await entry(user, '/new/n').waitFor({ state: 'detached' });
   await user.find('/new');
-  await sees('This directory is empty.');
+  await sees(user.api === 'v2' ? 'This directory has no visible keys.' : 'This directory is empty.');
 }
 
 /** @param {User} user */
@@ -165,7 +165,7 @@ async function oddRoles(user) {
 
 /** @param {User} user */
 async function seesRoles(user) {
-  const { page, api, admin, click, sees } = user;
+  const { page, api, click, sees } = user;
   await become(user, 'two');
   await view(user, 'Access');
   const anybody = ['no sign-in', 'nothing', 'nothing', 'anybody without a password'];
@@ -175,25 +175,19 @@ async function seesRoles(user) {
 
   await click('two');
   await user.signIn('root', 'r');
+  await sees('Take access away');
   const all = await rolesShown(user);
-  assert.deepEqual(all.map((row) => `${row[0]}: ${row[3]}`), ['no sign-in: anybody without a password', '<img src=x>: odd',
-    'all: all', 'app: app', 'one: one', 'root: root', 'stem: stem', 'two: two', 'web: web', 'no role: idle']);
+  assert.deepEqual(all.map((row) => `${row[0]}: ${row[3]}`), ['root: root', `<img src=x>: odd in ${api}`,
+    ...['all', 'app', 'one', 'stem', 'two', 'web'].map((name) => `${name}: ${name} in ${api}`), 'no role: idle']);
   await scene(page, `${api}-access`);
 
-  for (let first = 1000; first < 2000; first += 20) {
-    await Promise.all(Array.from({ length: 20 }, (_, i) => admin.addRole(`z${first + i}`, [])));
-  }
-  await view(user, 'Keys');
-  await page.getByRole('tree').waitFor();
-  let asked = 0;
-  page.on('request', (r) => { asked += Number(r.url().includes('/auth/role')); });
-  await view(user, 'Access');
-  assert.equal((await rolesShown(user)).length, 52);
-  assert.ok(asked <= 51, `${asked} requests for roles`);
+  const roles = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`z${1000 + i}`, { [api]: {} }]));
+  await asRoot(user.url, 'PUT', 'access', JSON.stringify({ roles }));
+  await sees('Roles 1 to 50 of 1009');
   await click('Next');
   await sees('z1091');
   await page.keyboard.press('Enter'); // the button has kept the focus
-  await sees('Roles 101 to 150 of 1008');
+  await sees('Roles 101 to 150 of 1009');
 }
 
 // The top of the tree has no room for all directories, and the user gains one more.

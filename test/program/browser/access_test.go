@@ -44,6 +44,13 @@ func TestAccess(t *testing.T) {
 	}
 }
 
+func TestAccessIsCurrent(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t, "--bcrypt-cost=4")
+	put3(t, s.Endpoint, 0, "/a", "1")
+	walk(t, "whocan.js", s.Endpoint)
+}
+
 func TestSessionsAndRefusals(t *testing.T) {
 	inEachAPI(t, func(t *testing.T, api string) {
 		onlyV2InCI(t, api)

@@ -118,8 +118,7 @@ async function authenticationIsOff(page, url) {
     assert.deepEqual(asked.filter((name) => /auth|access|lease/.test(name)), []);
     await page.keyboard.press('Escape');
     await page.getByRole('link', { name: 'Access' }).click();
-    await page.getByText(/Authentication is off for v. keys/).waitFor();
-    await page.getByRole('row', { name: /all keys .*all keys .*anybody without a password/ }).waitFor();
+    await page.getByText(`${home === '#' ? 'v2' : 'v3'} has no passwords, so anybody may read and write its keys.`).waitFor();
     await page.getByRole('row', { name: /^root .*nobody/ }).waitFor();
   }
 }

@@ -25,7 +25,7 @@ const meanings = [
 /** @param {string} words @param {string} key */
 function covers(words, key) {
   for (const [phrase, meaning] of meanings) {
-    const found = phrase.exec(words);
+    const found = phrase.exec(words.replace(/^in v.: /, ''));
     if (found) return meaning(key, found[1], found[2]);
   }
   assert.fail(`unknown words: ${words}`);

@@ -121,7 +121,8 @@ export async function sessionOf(api, login = api.session.login) {
   else if (!grants.length && !user) note = 'Sign in to see the keys.';
   else if (!grants.length) note = `${user} has no role that may read keys. Ask root for one.`;
   return {
-    known: true, typed: false, login, user, grants, manages, barred, note, restricted: enabled && !isRoot,
+    known: true, typed: false, login, user, grants, manages, barred, note,
+    roles: enabled ? roles : [], restricted: enabled && !isRoot,
     readOnly: enabled && !roles.some((role) => role.write.length),
     roots: barred && api.version === 'v3' ? [] : roots, // v3 cannot list the top without all below it
   };

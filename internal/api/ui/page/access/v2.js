@@ -8,7 +8,7 @@ import { fromText, hasDots, inside, top } from '../names.js';
 const get = async (path, login) => (await request('/v2/auth/' + path, {}, login)).json();
 
 /** @type {(pattern: string) => Grant} */
-function grantOf(pattern) {
+export function grantOf(pattern) {
   if (!pattern.endsWith('*')) return { key: pattern };
   return { key: pattern === '/*' ? '' : pattern.slice(0, -1), prefix: true };
 }
@@ -27,22 +27,6 @@ export async function caller(login) {
 // guest returns the role of clients without a password, if there is one.
 /** @type {Access['guest']} */
 export const guest = async () => (await get('self', '')).roles.map(roleOf).find((/** @type {Role} */ r) => r.guest);
-
-// roles lists all roles. Each has a function that reads it.
-/** @type {Access['roles']} */
-export async function roles() {
-  /** @type {Role[]} */
-  const all = (await get('roles')).roles.map(roleOf);
-  return all.filter((role) => !role.guest).map((role) => async () => role);
-}
-
-// users lists all users, with the names of their roles.
-/** @type {Access['users']} */
-export async function users() {
-  /** @type {{user: string, roles?: StoredRole[]}[]} */
-  const all = (await get('users')).users ?? [];
-  return all.map(({ user, roles = [] }) => ({ name: user, roles: roles.map(({ role }) => role) }));
-}
 
 // rootFor returns the entry of the tree for a grant, or null if the tree cannot show it.
 /** @type {Access['rootFor']} */

@@ -24,23 +24,19 @@ async function readRole(name, token) {
   return { name, read: without('WRITE'), write: without('READ') };
 }
 
-// readUser finds no roles for a user who has been deleted, and whose certificate may still be valid.
-/** @type {(name: string, token?: string) => Promise<User>} */
-async function readUser(name, token) {
-  const { roles = [] } = await ask('auth/user/get', { name }, { token }).catch((error) => {
+// readRoles finds no roles for a user who has been deleted, and whose certificate may still be valid.
+/** @param {string} user @param {string} token */
+async function readRoles(user, token) {
+  /** @type {{roles?: string[]}} */
+  const { roles: names = [] } = await ask('auth/user/get', { name: user }, { token }).catch((error) => {
     if (!/user name not found/.test(error.message)) throw error;
     return {};
   });
-  return { name, roles };
-}
-
-/** @template T @param {string[]} names @param {(name: string) => Promise<T>} read @param {AbortSignal} [signal] */
-async function readEach(names, read, signal) {
-  const all = [];
-  for (let at = 0; at < names.length && !signal?.aborted; at += atOnce) {
-    all.push(...await Promise.all(names.slice(at, at + atOnce).map((name) => read(name))));
+  const roles = [];
+  for (let at = 0; at < names.length; at += atOnce) {
+    roles.push(...await Promise.all(names.slice(at, at + atOnce).map((name) => readRole(name, token))));
   }
-  return all;
+  return roles;
 }
 
 /** @type {Access['caller']} */
@@ -48,19 +44,10 @@ export async function caller({ name, token }) {
   const { enabled = false } = await ask('auth/status', {}, { token });
   const user = name || (guards.includes('ca') ? await holder() : '');
   if (!enabled || !user) return { enabled, user: '', roles: [] };
-  return { enabled, user, roles: await readEach((await readUser(user, token)).roles, (role) => readRole(role, token)) };
+  return { enabled, user, roles: await readRoles(user, token) };
 }
 
 export const guest = async () => undefined;
-
-/** @type {Access['roles']} */
-export async function roles() {
-  const { roles: names = [] } = await ask('auth/role/list', {});
-  return [...new Set(['root', ...names])].sort().map((name) => () => readRole(name));
-}
-
-/** @type {Access['users']} */
-export const users = async (signal) => readEach((await ask('auth/user/list', {})).users ?? [], readUser, signal);
 
 /** @type {Access['rootFor']} */
 export function rootFor({ key, prefix, end }) {

@@ -1,100 +1,117 @@
-// The view Access: the roles and users of one API. It changes nothing, and does not poll.
+// The view Access: who may do what. It changes nothing. No event tells of a change of the rules, so it polls.
 import { html, useState } from 'preact';
-import { everything, guards } from '../api.js';
-import { visible } from '../escapes.js';
+import { guards } from '../api.js';
+import { forURL, toBytes, visible } from '../escapes.js';
 import { useCurrent } from '../live.js';
-import { inWords, patternOf } from './words.js';
+import { nameIn, survey } from './survey.js';
 
-const pageSize = 50; // roles
+/** @typedef {import('./survey.js').Line} Line */
+
+const pause = () => 3000; // ms
+const pageSize = 50; // rows of a table
 const maxListed = 20; // patterns or users in a cell, before the rest is folded
 
-// survey finds the roles that the user may see, and what anybody may do.
-/** @param {Api} api */
-async function survey({ loadAccess, session }) {
-  const access = await loadAccess();
-  const { enabled, user, roles: own } = await access.caller(session.login);
-  const all = enabled ? own.some((role) => role.name === 'root') : session.manages;
-  const self = user ? [{ name: user, roles: own.map((role) => role.name) }] : [];
-  return {
-    enabled, all,
-    anybody: enabled ? await access.guest() : { name: '', read: [everything], write: [everything] },
-    roles: all ? await access.roles() : own.filter((role) => !role.guest).map((role) => async () => role),
-    users: all ? access.users : async () => self,
-  };
-}
-
-/** @param {{api: Api, both: boolean}} props both: the other API is served too */
-export function AccessView({ api, both }) {
-  const { answer, error } = useCurrent({ read: () => survey(api) }, []);
-  const isV2 = api.version === 'v2';
-  const other = isV2 ? 'v3' : 'v2';
+/** @param {{api: Api, both: boolean, denied(error: Failure): void}} props both: the other API is served too */
+export function AccessView({ api, both, denied }) {
+  /** @type {Source<import('./survey.js').Survey>} */
+  const source = { read: (signal, last) => survey(api, signal, last), pause, denied };
+  const { answer: last, error } = useCurrent(source, []);
+  const answer = error ? undefined : last;
+  const own = answer?.whole === false;
+  const other = api.version === 'v2' ? 'v3' : 'v2';
   return html`
     <section class="access" aria-label="Access">
-      <div class="title"><h1>Access to ${api.version} keys</h1>
-        ${both && html`<a href=${isV2 ? '#v3-access' : '#access'}>Access to ${other} keys</a>`}</div>
-      ${answer?.enabled === false && html`
-        <p class="note">Authentication is off for ${api.version} keys, so roles have no effect.</p>`}
-      ${answer ? html`<${Roles} api=${api} ...${answer} />` : html`<${Pending} error=${error} />`}
-      ${guards.includes(other) && guards.includes('shares') && html`
+      <div class="title"><h1>${own ? `Your access to ${api.version} keys` : 'Access'}</h1>
+        ${own && both && html`<a href=${other === 'v3' ? '#v3-access' : '#access'}>Your access to ${other} keys</a>`}</div>
+      ${last?.whole && html`<${Question} api=${api} />`}
+      ${answer?.whole && html`<h2>Roles</h2>`}
+      ${!!answer?.notes.length && html`<div class="note"><${List} items=${answer.notes.map((note) => html`<li>${visible(note)}</li>`)} /></div>`}
+      ${answer ? html`<${Roles} lines=${answer.lines} />` : html`<${Pending} what="roles and users" error=${error} />`}
+      ${own && guards.includes(other) && guards.includes('shares') && html`
         <p>Shared directories always need a sign-in, because ${other} has passwords.</p>`}
-      ${answer?.all === false && html`<p class="dim">Only root sees the other roles and users.</p>`}
-      ${isV2 && html`<p class="dim">
-        ${answer?.all && 'The v2 API does not list roles and users whose names begin with _. '}
-        <a href="manual/reference/security.md#what-a-right-to-a-directory-implies" target="_blank">A right to a directory</a>
-        ${' '}also reaches the keys in it.</p>`}
-      <p class="dim">To change roles and users, use${' '}
-        <a href=${`manual/security.md#passwords-for-the-${api.version}-api`} target="_blank">the commands</a>.</p>
+      ${own && html`<p class="dim">Only root sees the other roles and users, and who can reach a key.</p>`}
+      <p class="dim">In v2, <a href="manual/reference/security.md#what-a-right-to-a-directory-implies" target="_blank">a right to a directory</a>
+        ${' '}also reaches the keys in it.</p>
+      ${answer?.whole && html`<${Commands} />`}
     </section>`;
 }
 
-/** @param {{error?: Failure}} props */
-const Pending = ({ error }) => (error
-  ? html`<p class="bad" role="alert">The roles and users cannot be read: ${
-    error.status === 404 ? 'this member runs a release before 1.8.0.' : visible(error.message)}</p>`
+/** @param {{what: string, error?: Failure}} props */
+const Pending = ({ what, error }) => (error
+  ? html`<p class="bad" role="alert">The ${what} cannot be read: ${visible(error.message)}</p>`
   : html`<p class="dim" role="status">Loading…</p>`);
 
-/** @param {{api: Api} & Awaited<ReturnType<typeof survey>>} props */
-function Roles({ api, anybody, roles, users }) {
-  const [from, setFrom] = useState(0);
-  const to = Math.min(from + pageSize, roles.length);
-  const page = useCurrent({ read: () => Promise.all(roles.slice(from, to).map((read) => read())) }, [from]);
-  const { answer: people, error } = useCurrent({ read: users }, []);
-  /** @param {(user: User) => boolean} wanted */
-  const named = (wanted) => people?.filter(wanted).map(({ name }) => html`<li><bdi>${visible(name)}</bdi></li>`);
-  /** @param {Role} [role] */
-  const holders = (role) => named((user) => !!role && user.roles.includes(role.name));
-  const roleless = named((user) => !user.roles.length);
-  const strangers = [html`<li><i>anybody without a password</i></li>`, ...holders(anybody) ?? []];
+// Question asks the server who can read or write a key, as `pando auth who` does.
+/** @param {{api: Api}} props */
+function Question({ api }) {
+  const [key, setKey] = useState('');
+  /** @param {Targeted<HTMLFormElement>} event */
+  function submit(event) {
+    event.preventDefault();
+    setKey(event.target.asked.value);
+  }
   return html`
-    ${roles.length > pageSize && html`<div class="buttons pages">
+    <form class="question" onSubmit=${submit}>
+      <label>Who can read or write the key <input name="asked" placeholder="/prod/db/url" spellcheck="false" autocomplete="off" /></label>
+      <button>Ask</button>
+    </form>
+    ${key && html`<${Reach} key=${key} api=${api} name=${key} />`}`;
+}
+
+/** @param {{api: Api, name: string}} props */
+function Reach({ api, name }) {
+  /** @type {Source<{rows: {user: string, api: string, read: boolean, write: boolean, through: string}[]}>} */
+  const source = { read: async (signal) => (await api.request('/v2/access?key=' + forURL(toBytes(name)), { signal })).json(), pause };
+  const { answer, error } = useCurrent(source, []);
+  if (error || !answer) return html`<${Pending} what="rights to that key" error=${error} />`;
+  /** @param {(typeof answer.rows)[number]} row */
+  const draw = (row) => html`<tr>
+    <td><${Holder} name=${nameIn(row.user)} /></td>
+    <td data-label="API">${row.api}</td>
+    <td data-label="may">${[row.read && 'read', row.write && 'write'].filter(Boolean).join(' and ')}</td>
+    <td data-label="through"><bdi>${visible(row.through)}</bdi></td></tr>`;
+  return html`<${Table} name=${`Access to ${visible(name)}`} what="Rows" heads=${['who', 'API', 'may', 'through']} rows=${answer.rows} draw=${draw} />`;
+}
+
+// Table shows a page of its rows at a time.
+/** @template T @param {{name: string, what: string, heads: string[], rows: T[], draw(row: T): object}} props */
+function Table({ name, what, heads, rows, draw }) {
+  const [wanted, setFrom] = useState(0);
+  const from = wanted < rows.length ? wanted : 0;
+  const to = Math.min(from + pageSize, rows.length);
+  return html`
+    ${rows.length > pageSize && html`<div class="buttons pages">
       <button aria-disabled=${!from} onClick=${() => from && setFrom(from - pageSize)}>Previous</button>
-      <span class="dim" role="status">Roles ${from + 1} to ${to} of ${roles.length}</span>
-      <button aria-disabled=${to === roles.length} onClick=${() => to < roles.length && setFrom(to)}>Next</button>
+      <span class="dim" role="status">${what} ${from + 1} to ${to} of ${rows.length}</span>
+      <button aria-disabled=${to === rows.length} onClick=${() => to < rows.length && setFrom(to)}>Next</button>
     </div>`}
-    <table class="stacks" aria-label="Roles">
-      <thead><tr><th>role</th><th>may read</th><th>may write</th><th>users</th></tr></thead>
-      <tbody>
-        <${Row} api=${api} role=${anybody} unnamed="no sign-in" users=${strangers} />
-        ${page.answer?.map((role) => html`<${Row} key=${role.name} api=${api} role=${role} users=${holders(role)} />`)}
-        ${!!roleless?.length && html`<${Row} api=${api} unnamed="no role" users=${roleless} />`}
-      </tbody>
-    </table>
-    ${(page.error || !page.answer || !people) && html`<${Pending} error=${page.error ?? error} />`}`;
+    <table class="stacks" aria-label=${name}>
+      <thead><tr>${heads.map((head) => html`<th>${head}</th>`)}</tr></thead>
+      <tbody>${rows.slice(from, to).map(draw)}</tbody>
+    </table>`;
 }
 
-/** @param {{api: Api, role?: Role, unnamed?: string, users?: object[]}} props */
-function Row({ api, role, unnamed, users }) {
-  /** @param {Grant[]} grants */
-  const explained = (grants = []) => grants.map((grant) => html`
-    <li><bdi class="value">${patternOf(api, grant)}</bdi> <small>${inWords(api, grant)}</small></li>`);
-  return html`<tr>
-    <td>${role?.name ? html`<strong><bdi>${visible(role.name)}</bdi></strong>` : html`<i class="dim">${unnamed}</i>`}</td>
-    <td data-label="may read"><${List} items=${explained(role?.read)} none="nothing" /></td>
-    <td data-label="may write"><${List} items=${explained(role?.write)} none="nothing" /></td>
-    <td data-label="users">${users && html`<${List} items=${users} none="nobody" />`}</td></tr>`;
+/** @param {{lines: Line[]}} props */
+const Roles = ({ lines }) => html`
+  <${Table} name="Roles" what="Roles" heads=${['role', 'may read', 'may write', 'users']} rows=${lines} draw=${drawRole} />`;
+
+/** @param {Line} line */
+function drawRole({ name, label, read, write, users }) {
+  /** @param {Line['read']} rights */
+  const explained = (rights) => rights.map(({ pattern, words }) => html`
+    <li><bdi class="value">${pattern}</bdi> <small>${words}</small></li>`);
+  return html`<tr key=${name}>
+    <td>${name ? html`<strong><bdi>${name}</bdi></strong>` : html`<i class="dim">${label}</i>`}</td>
+    <td data-label="may read"><${List} items=${explained(read)} none="nothing" /></td>
+    <td data-label="may write"><${List} items=${explained(write)} none="nothing" /></td>
+    <td data-label="users"><${List} items=${users.map((user) => html`<li><${Holder} ...${user} /></li>`)} none="nobody" /></td></tr>`;
 }
 
-/** @param {{items: object[], none: string}} props */
+/** @param {import('./survey.js').Holder} props */
+const Holder = ({ name, only }) => html`
+  ${name ? html`<bdi>${name}</bdi>` : html`<i>anybody without a password</i>`}${only && html` <i class="dim">in ${only}</i>`}`;
+
+/** @param {{items: object[], none?: string}} props */
 function List({ items, none }) {
   const [whole, setWhole] = useState(false);
   if (!items.length) return html`<i class="dim">${none}</i>`;
@@ -103,3 +120,18 @@ function List({ items, none }) {
     ${items.length > maxListed && html`
       <button aria-expanded=${whole} onClick=${() => setWhole(!whole)}>All ${items.length}</button>`}`;
 }
+
+const toGive = `pando auth export >access.yaml    # then add roles and users to that file
+pando auth import access.yaml
+pando user passwd NAME            # or, with --init: pando cert NAME --out DIR`;
+
+const toTake = `pando user revoke NAME --roles ROLE
+pando role revoke ROLE --path '/prod/db/*' --readwrite
+pando user remove NAME
+pando role remove ROLE`;
+
+const Commands = () => html`
+  <h2><a href="manual/security.md#give-a-team-access" target="_blank">Give access</a></h2>
+  <pre tabindex="0" role="group" aria-label="Commands that give access">${toGive}</pre>
+  <h2><a href="manual/security.md#take-access-away" target="_blank">Take access away</a></h2>
+  <pre tabindex="0" role="group" aria-label="Commands that take access away">${toTake}</pre>`;

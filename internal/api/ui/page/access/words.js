@@ -1,14 +1,14 @@
-// What a role's grants are called.
+// What a role's grants are called. An empty version stands for both APIs.
 import { visible } from '../escapes.js';
 
-/** @type {(api: Api, grant: Grant) => string} */
+/** @type {(spelling: Pick<Api, 'names' | 'version'>, grant: Grant) => string} */
 export function patternOf({ names, version }, { key, prefix, end }) {
   if (end) return visible(`[${names.title(key)}, ${end === '\0' ? '…' : names.title(end)})`);
   if (prefix && !key && version === 'v2') return '/*';
   return visible(names.title(key)) + (prefix ? '*' : '');
 }
 
-/** @type {(api: Api, grant: Grant) => string} */
+/** @type {(spelling: Pick<Api, 'names' | 'version'>, grant: Grant) => string} */
 export function inWords({ names, version }, { key, prefix, end }) {
   const name = visible(names.title(key));
   if (end === '\0') return `all keys from ${name} on`;
@@ -17,6 +17,6 @@ export function inWords({ names, version }, { key, prefix, end }) {
   if (version === 'v2' && !key.startsWith('/')) return 'no key, because paths begin with /';
   if (!prefix) return version === 'v2' ? `the key or directory ${name}` : `only the key ${name}`;
   const dir = name.slice(0, -1);
-  if (!dir || !key.endsWith('/')) return `all keys that begin with ${name}`;
+  if (!version || !dir || !key.endsWith('/')) return `all keys that begin with ${name}`;
   return version === 'v2' ? `${name} and all keys below it` : `all keys below ${dir}, not ${dir} itself`;
 }
