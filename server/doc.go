@@ -17,6 +17,8 @@
 //	roster.go   answers to raft's questions about the members
 //	v2.go       what the v2 API gets of the parts
 //	v3.go       what the v3 API gets
+//	access.go   the view of both APIs' users and roles
+//	watches.go  has quiet watches check their rights
 //	proxy.go    the parts of a proxy
 //	process.go  what both have: ports, goroutines, and an end
 package server
