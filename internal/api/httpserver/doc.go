@@ -40,7 +40,7 @@
 // Its next request is read by the poller, which calls the handler itself if that will not wait. So
 // many writes at a time need no goroutines but a few:
 //
-//	poller.go     reports that the client has sent something
+//	poller.go     reports that the client has sent something, in one goroutine for every four processors
 //	held.go       reads the request, and calls its handler
 //	workers.go    write the responses when the log has answered
 //

@@ -30,6 +30,7 @@ func newPoller() (*poller, error) {
 }
 
 // run passes events to their connections, until the poller is closed. It calls served after each batch.
+// Several goroutines may run it. They take turns at waiting, and only a connection's owner serves it.
 func (p *poller) run(served func()) {
 	events := make([]unix.EpollEvent, maxEvents)
 	for {

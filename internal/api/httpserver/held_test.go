@@ -123,7 +123,7 @@ func TestWritesNeedNoGoroutines(t *testing.T) {
 		c.send(put("/held"))
 	}
 	g.eventually("all are held", func() bool { return len(held) == count && g.parked() == count })
-	g.eventually("their goroutines have ended", func() bool { return runtime.NumGoroutine() <= g.goroutines+4 })
+	g.eventually("their goroutines have ended", g.hasOnlyItsOwnGoroutines)
 	ready.Store(true)
 	for range count {
 		(<-held)()

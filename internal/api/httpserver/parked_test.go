@@ -18,7 +18,7 @@ func TestAnAnswerIsParked(t *testing.T) {
 		c.send(get("/wait"))
 		resp := c.head()
 		g.eventually("it is parked", func() bool { return g.parked() == 1 })
-		g.eventually("its goroutine has ended", func() bool { return runtime.NumGoroutine() <= g.goroutines+4 })
+		g.eventually("its goroutine has ended", g.hasOnlyItsOwnGoroutines)
 		g.notifier.notify("", "now")
 		if b, err := io.ReadAll(resp.Body); string(b) != "now\n" || err != nil {
 			t.Fatalf("%q, %v", b, err)
@@ -357,7 +357,7 @@ func TestIdleConnectionsAreParked(t *testing.T) {
 			}
 		}
 		g.eventually("all are parked", func() bool { return g.parked() == len(clients) })
-		g.eventually("their goroutines have ended", func() bool { return runtime.NumGoroutine() <= g.goroutines+4 })
+		g.eventually("their goroutines have ended", g.hasOnlyItsOwnGoroutines)
 		if round == 1 {
 			g.notifier.notify("", "now")
 			g.eventually("all have got their line", func() bool { return g.notifier.waiting() == 0 })

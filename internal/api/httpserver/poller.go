@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"syscall"
 
@@ -26,6 +27,10 @@ type poller struct {
 	free       []uint32 // slots that are free
 	generation []uint32 // by slot: changes when the slot is taken and when it becomes free
 }
+
+// pollerGoroutines is how many goroutines run the poller. They read and parse the requests of busy
+// writers, which is about a quarter of a PUT's CPU time.
+func pollerGoroutines() int { return max(1, runtime.GOMAXPROCS(0)/4) }
 
 // slot is a connection's slot in the poller, and its descriptor.
 type slot struct {

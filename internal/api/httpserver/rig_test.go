@@ -36,6 +36,12 @@ type rig struct {
 	goroutines int // there were before
 }
 
+// hasOnlyItsOwnGoroutines reports whether no connection has a goroutine. Beside the poller's, the rig
+// has two that accept, and one that closes idle connections.
+func (g *rig) hasOnlyItsOwnGoroutines() bool {
+	return runtime.NumGoroutine() <= g.goroutines+pollerGoroutines()+3
+}
+
 // newRig serves h, or a new notifier, with the times of o that are given.
 func newRig(t testing.TB, h http.Handler, o Options) *rig {
 	t.Helper()

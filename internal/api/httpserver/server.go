@@ -59,7 +59,7 @@ type Options struct {
 	// need no goroutine. It is not asked about a GET. nil: there are none.
 	Brief func(*http.Request) bool
 	// Held is called when handlers may have held their responses, once for all requests that came
-	// together. nil: nobody wants to know.
+	// together. Several goroutines may call it at once. nil: nobody wants to know.
 	Held func()
 	// Logger logs the panics of handlers. nil: they are not logged.
 	Logger *zap.Logger
@@ -113,7 +113,9 @@ func New(h http.Handler, o Options) *Server {
 	var err error
 	s.poller, err = newPoller()
 	if err == nil {
-		s.wg.Go(func() { s.poller.run(s.options.Held) })
+		for range pollerGoroutines() {
+			s.wg.Go(func() { s.poller.run(s.options.Held) })
+		}
 		s.wg.Go(s.closeIdleConns)
 	} else if !errors.Is(err, errors.ErrUnsupported) {
 		o.Logger.Warn("epoll unavailable: net/http serves all requests, which takes more memory and time", zap.Error(err))
