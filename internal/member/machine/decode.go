@@ -83,9 +83,14 @@ func decodeTxn(data []byte) (Entry, error) {
 var errLaterVersion = errors.New("it was written by a later version, which this one must not guess at")
 
 // detach gives the command strings of its own, so that keeping one does not keep the entry.
+// A key's value needs no copy: the tree makes its own, which events, shares and audit records use.
 func (e *Entry) detach() {
 	c := &e.Command
-	c.Path, c.Val, c.PrevValue = strings.Clone(c.Path), strings.Clone(c.Val), strings.Clone(c.PrevValue)
+	c.Path, c.PrevValue = strings.Clone(c.Path), strings.Clone(c.PrevValue)
+	writesKey := c.Method == store.MethodPut || c.Method == store.MethodPost
+	if e.Kind != V2 || !writesKey {
+		c.Val = strings.Clone(c.Val)
+	}
 }
 
 // v3Fields names the requests of etcd 3's own API by their field in the log's
