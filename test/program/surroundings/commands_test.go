@@ -183,6 +183,8 @@ func TestCommands(t *testing.T) {
 func (tr *trial) judge(got, want outcome) error {
 	lacking := tr.lacksSomething()
 	switch {
+	case got.status < 0:
+		return errors.New("want the command to end by itself")
 	case got.status != 0 && !lacking:
 		return errors.New("want status 0. Does the command lack a row, or does its row lack a need?")
 	case got.status != 0 && got.stdout+got.stderr == "":
@@ -227,6 +229,9 @@ func masked(output string) string {
 
 func (tr *trial) checkWarnings(got, want outcome) error {
 	for line := range strings.Lines(got.stderr) {
+		if strings.HasPrefix(line, "note: ") { // a command omits a note that would delay it
+			continue
+		}
 		if tr.place.warns != nil && tr.place.warns.MatchString(line) {
 			continue
 		}

@@ -54,7 +54,8 @@ func startFollowers(p *place, source *server.Server, v3 bool) *followers {
 	url := "http://" + renamed(p.address(v3), p.host)
 	index := f.set(p.leader(), "/watched", "first")
 	f.set(source, "/source/key", "first")
-	f.watch = clitest.Launch(p.T, clitest.At(url, fmt.Sprintf("--v3=%t watch --forever --after-index %d /watched", v3, index))...)
+	watch := fmt.Sprintf("--v3=%t watch --forever --after-index %d /watched", v3, index)
+	f.watch = clitest.Launch(p.T, clitest.At(url, watch)...)
 	clitest.Launch(p.T, "mirror", "--timeout=1m", fmt.Sprint("--v3=", v3), source.Endpoint+"/source", url+"/copy")
 	f.write("saved")
 	return f

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -56,7 +57,8 @@ type outcome struct {
 }
 
 func (o outcome) String() string {
-	return fmt.Sprintf("pando %s: status %d, %v\n%.500s%.1000s", strings.Join(o.args, " "), o.status, o.cost, o.stdout, o.stderr)
+	return fmt.Sprintf("pando %s: status %d, %v\n%.500s%.1000s",
+		strings.Join(o.args, " "), o.status, o.cost, o.stdout, o.stderr)
 }
 
 func newTrial(t *testing.T, p *place, c command, v3 bool, name string) *trial {
@@ -104,7 +106,8 @@ func (tr *trial) setUp() {
 		tr.writeFile(`{"a": "imported"}`)
 	}
 	for _, follower := range tr.place.members[1:] { // a plain read there must not miss these writes
-		server.Get(tr, follower+"/v2/keys/none?quorum=true")
+		server.Send(tr, http.MethodGet, follower+"/v2/keys?quorum=true", "",
+			"Authorization", server.BasicAuth("root:pw"))
 	}
 }
 
@@ -238,14 +241,16 @@ func (tr *trial) observe() facts {
 		return tr.observeAccounts()
 	}
 	all := facts{}
-	l, err := tr.space.Read(tr.Context(), "/"+tr.name, keyspace.ReadOptions{GetOptions: client.GetOptions{Recursive: true, Quorum: true}})
+	whole := keyspace.ReadOptions{GetOptions: client.GetOptions{Recursive: true, Quorum: true}}
+	l, err := tr.space.Read(tr.Context(), "/"+tr.name, whole)
 	if keyspace.IsMissing(err) {
 		return all
 	}
 	must.Succeed(tr, err)
 	for n, err := range l.Sorted {
 		must.Succeed(tr, err)
-		all[n.Key] = fmt.Sprintf("%.10q (CRC %x, directory %t, expires %t)", n.Value, crc32.ChecksumIEEE([]byte(n.Value)), n.Dir, keyspace.Expires(n))
+		all[n.Key] = fmt.Sprintf("%.10q (CRC %x, directory %t, expires %t)",
+			n.Value, crc32.ChecksumIEEE([]byte(n.Value)), n.Dir, keyspace.Expires(n))
 	}
 	return all
 }
