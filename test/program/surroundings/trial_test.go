@@ -17,6 +17,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/client"
+	"pando/internal/cli/account"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
@@ -91,7 +92,7 @@ func (tr *trial) put(key, value string) {
 }
 
 func (tr *trial) setUp() {
-	a, ctx := tr.space.Accounts(), tr.Context()
+	a, ctx := account.RegistryOf(tr.space), tr.Context()
 	switch c := tr.command; {
 	case c.prepare != nil:
 		c.prepare(tr)
@@ -121,17 +122,17 @@ func (tr *trial) writeAccessFile() { tr.writeFile(`{"roles": {"NAME": {"read": [
 // addRoot creates the user that passwords need, in both APIs.
 func (p *place) addRoot() {
 	for _, v3 := range p.apis() {
-		must.Succeed(p, clitest.SpaceOf(p.T, p.leader(), v3, "root").Accounts().AddUser(p.Context(), "root", "pw"))
+		must.Succeed(p, account.RegistryOf(clitest.SpaceOf(p.T, p.leader(), v3, "root")).AddUser(p.Context(), "root", "pw"))
 	}
 }
 
 func (tr *trial) enableAuth() {
-	must.Succeed(tr, tr.space.Accounts().EnableAuth(tr.Context()))
+	must.Succeed(tr, account.RegistryOf(tr.space).EnableAuth(tr.Context()))
 	tr.disableAuthLater()
 }
 
 func (tr *trial) disableAuthLater() {
-	tr.Cleanup(func() { _ = tr.space.Accounts().DisableAuth(context.Background()) }) // v2 refuses if they are off
+	tr.Cleanup(func() { _ = account.RegistryOf(tr.space).DisableAuth(context.Background()) }) // v2 refuses if they are off
 }
 
 func (tr *trial) addLearner() {
@@ -268,8 +269,8 @@ func (tr *trial) observeMembers() facts {
 
 // observeAccounts takes the failure to read a user or a role for its absence.
 func (tr *trial) observeAccounts() facts {
-	a, ctx := tr.space.Accounts(), tr.Context()
-	_, refusal := clitest.SpaceOf(tr.T, tr.place.leader(), tr.v3, "").Accounts().Users(ctx)
+	a, ctx := account.RegistryOf(tr.space), tr.Context()
+	_, refusal := account.RegistryOf(clitest.SpaceOf(tr.T, tr.place.leader(), tr.v3, "")).Users(ctx)
 	all := facts{"passwords": fmt.Sprint(refusal != nil)}
 	if user, err := a.User(ctx, tr.name); err == nil {
 		all["user"] = fmt.Sprint(user.Roles)
