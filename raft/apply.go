@@ -41,7 +41,8 @@ type StateMachine interface {
 	// Notify wakes watchers of what was published, after the proposers that wait.
 	Notify()
 	// Image is an immutable picture of the published state, to be written as a
-	// snapshot from another goroutine while applying goes on. It is a snapshot.Paired if it is half of the state.
+	// snapshot from another goroutine while applying goes on. It is a snapshot.Paired if it is half of the state,
+	// and a History if it has recent events.
 	Image() snapshot.Payload
 	// Prepare decodes a snapshot. Any goroutine may call it, and nothing changes.
 	// install, called by whoever applies, replaces the state by what was
@@ -316,13 +317,6 @@ func (a *applier) nudge() { wait.Signal(a.image) }
 func (a *applier) nudged() {
 	if a.n.failure.Load() == nil && a.at.Index > 0 {
 		a.snapshotIfDue()
-	}
-}
-
-func (a *applier) snapshotIfDue() {
-	if !a.voterless && a.n.snaps.due(a.count) {
-		a.n.snaps.start(a.at.Index, a.at.Term, a.members())
-		a.count = 0
 	}
 }
 

@@ -98,6 +98,7 @@ type Config struct {
 	keepEntries uint64         // in place of the constant; 0 but in tests
 	keepPinned  int            // in place of maxPinned; 0 but in tests
 	logMemory   int            // in place of host.MemoryLimit.Log; 0 but in tests
+	lateLog     int64          // in place of host.MemoryLimit.LateLog; 0 but in tests
 	largeAppend int            // in place of the constant; 0 but in tests
 	retry       time.Duration  // between attempts to find room on a full disk; 0 but in tests
 	env         environment    // nil but in the simulation

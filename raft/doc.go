@@ -87,6 +87,7 @@
 //	restricted.go       entries that older programs must not get
 //	writesnapshot.go    snapshots written to disk
 //	idlesnapshot.go     early ones, when writes pause
+//	latesnapshot.go     late ones, when the event history is heavy
 //	sendsnapshot.go     snapshots sent to members that lag behind
 //	receivesnapshot.go  snapshots received from the leader
 //	scrub.go            reading the files again, and replacing damaged ones

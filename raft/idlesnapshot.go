@@ -27,13 +27,16 @@ func earnsIdleSnapshot(entries uint64, bytes, size int64) bool {
 // that its next start has less to replay.
 func (l *loop) snapshotIfIdle() {
 	s, cfg := l.n.snaps, l.cfg
+	if s.late.Load() != nil || s.busy.Load() {
+		return
+	}
 	last := s.newest.Load()
 	if last == nil || last.Meta.Index >= l.applied || cfg.SnapshotCount > 0 ||
-		s.busy.Load() || !earnsIdleSnapshot(l.applied-last.Meta.Index, s.logged(), last.Size) {
+		!earnsIdleSnapshot(l.applied-last.Meta.Index, s.logged(), last.Size) {
 		return
 	}
 	if l.idleness.lasted(cfg.env.now(), l.applied, l.toDisk.busy || l.toApplier.busy) >= cfg.Heartbeat {
-		l.n.RequestSnapshot()
+		s.early.Store(true)
 		l.n.apply.nudge()
 	}
 }

@@ -266,6 +266,7 @@ func (a *applier) install(in *incoming) (published, error) {
 	a.conf, a.selfAdded, a.count = in.conf, in.selfAdded, 0
 	a.at = at
 	a.n.sm.MembersAre(at.Index, at.Term, a.members())
+	a.n.snaps.late.Store(nil)
 	a.n.snaps.lastLog.Store(a.n.disk.written.Load())
 	p := published{index: at.Index, term: at.Term, installed: in}
 	a.publish(&p, 0)

@@ -75,6 +75,7 @@ func (c *checker) member(m *simMember) {
 		m.lastQuorum()
 	}
 	c.becomesReady(m)
+	c.postpones(m)
 	m.appended = l.appended
 	for id, shown := range l.restrictions.adverts {
 		if !shown.takes && m.s.member(id).exchanged == 0 {
@@ -261,5 +262,20 @@ func (c *checker) end() {
 		if at := c.carriedOut(ch); len(at) > 1 {
 			c.fail("a membership change (kind %d of %d) was carried out at %v", ch.kind(), ch.member(), at)
 		}
+	}
+}
+
+// postpones: a snapshot waits only while no other is being written, and only if it is the newest.
+func (c *checker) postpones(m *simMember) {
+	snaps := m.node.snaps
+	late, newest := snaps.late.Load(), snaps.newest.Load()
+	if late == nil {
+		return
+	}
+	if snaps.busy.Load() {
+		c.fail("member %d writes a snapshot while snapshot %d waits", m.id, late.job.meta.Index)
+	}
+	if newest != nil && newest.Meta.Index > late.job.meta.Index {
+		c.fail("member %d has snapshot %d, and snapshot %d still waits", m.id, newest.Meta.Index, late.job.meta.Index)
 	}
 }

@@ -165,17 +165,39 @@ func (g *ledger) Publish(index, _ uint64) {
 func (g *ledger) Notify() {}
 
 func (g *ledger) Image() snapshot.Payload {
+	image := ledgerImage{g.published, g}
 	if g.half == nil {
-		return ledgerImage(g.published)
+		return image
 	}
 	g.half.At = max(g.half.At, g.at)
-	return pairedImage{ledgerImage(g.published), g.m, *g.half}
+	return pairedImage{image, g.m, *g.half}
 }
 
-type ledgerImage ledgerState
+// ledgerImage pretends to have an event for each of the last simPlan.history commands.
+type ledgerImage struct {
+	state ledgerState
+	live  *ledger
+}
+
+// eventBytes is the weight of each such event. Nine of them are a heavy history.
+const eventBytes = 2 << 20
+
+// Trim implements History.
+func (i ledgerImage) Trim() (left int64) {
+	forgotten := max(0, i.live.published.Count-i.live.m.s.plan.history)
+	return int64(max(0, i.state.Count-forgotten)) * eventBytes
+}
+
+// Pinned implements History. A published level stands for the deletion of a large directory.
+func (i ledgerImage) Pinned() int64 {
+	if maps.Equal(i.state.Levels, i.live.published.Levels) {
+		return 0
+	}
+	return 1 << 30
+}
 
 func (i ledgerImage) WriteTo(w io.Writer) (int64, error) {
-	b, err := json.Marshal(i)
+	b, err := json.Marshal(i.state)
 	if err != nil {
 		return 0, err
 	}

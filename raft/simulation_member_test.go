@@ -78,7 +78,7 @@ func (m *simMember) simConfig() Config {
 		SnapshotCount: p.snapshotCount, MaxSnapshots: 2, MaxWALs: 2,
 		Logger:      m.s.trace.logger(m),
 		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned, logMemory: p.logMemory,
-		largeAppend: p.largeAppend,
+		largeAppend: p.largeAppend, lateLog: p.lateLog,
 		Bootstrap: func() (recovery.Bootstrap, error) {
 			if m.wiped && m.s.repairs != nil {
 				return recovery.Bootstrap{}, errEmptied

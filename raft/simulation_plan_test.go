@@ -31,7 +31,9 @@ type simPlan struct {
 	keepEntries   uint64
 	keepPinned    int
 	logMemory     int
+	lateLog       int64
 	largeAppend   int
+	history       int // how many events the state machine keeps
 
 	latency           time.Duration // of a message
 	diskTime          time.Duration // of a write
@@ -73,7 +75,10 @@ func newPlan(rng *rand.Rand) simPlan {
 	p.cautious, p.fences, p.transactions = rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(3) > 0
 	p.largeAppend = p.large
 	if p.keepEntries%4 == 0 { // a small container
-		p.logMemory = 8 * p.large
+		p.logMemory, p.lateLog = 8*p.large, int64(7*p.large)
+	}
+	if p.snapshotCount%2 == 0 { // large values, so snapshots are written late
+		p.history = 5 + int(p.keepEntries)
 	}
 	return p
 }

@@ -123,15 +123,16 @@ func (l *loop) takesProposals() bool {
 // It is true only while work is under way that needs no further entry, so it ends by itself.
 func (l *loop) congested() bool { return l.awaitsSnapshot() || l.holdsTooMuch() }
 
-// awaitsSnapshot reports whether the log has grown too far beyond the snapshot that is being written.
+// awaitsSnapshot reports whether the log has grown too much while a snapshot is being written.
 // If so, the snapshot's writer will wake the loop when it is done.
 func (l *loop) awaitsSnapshot() bool {
 	s := l.n.snaps
 	if !s.busy.Load() {
 		return false
 	}
-	appliedSince := l.applied - min(l.applied, s.begun.Load())
-	if s.uncovered(appliedSince) < s.memory/2 {
+	entries := l.applied - min(l.applied, s.appliedAtStart.Load())
+	bytes := l.n.disk.written.Load() - s.logAtStart.Load()
+	if bytes+int64(entries)*entryCost < s.memory/2 {
 		return false
 	}
 	s.awaited.Store(true)

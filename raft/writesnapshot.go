@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/internal/host"
 	"pando/internal/host/diskspace"
 	"pando/internal/wait"
 	"pando/raft/wal"
@@ -20,17 +22,25 @@ import (
 type snapshotter struct {
 	n    *Node
 	dir  string
-	jobs chan snapshotJob // capacity 1: start never waits
+	jobs chan snapshotJob // capacity 1: startSnapshot never waits
 
 	busy    atomic.Bool   // a snapshot is being written
 	awaited atomic.Bool   // the loop takes no entries until it has ended
 	asked   atomic.Bool   // somebody wants one now
+	early   atomic.Bool   // writes have paused, so the next one is due now
 	begun   atomic.Uint64 // the index of the last one that was begun
 	size    atomic.Int64  // bytes of the last one
-	lastLog atomic.Int64  // log bytes when the last one was begun
+	lastLog atomic.Int64  // log bytes when the image of the last one was taken
 	memory  int64         // see Config.memory
 	newest  atomic.Pointer[snapshot.File]
 	tidyNow chan struct{} // capacity 1: a snapshot was added from elsewhere, or a sender has ended
+
+	// The applied index and the log bytes when the writing of the last snapshot began.
+	appliedAtStart atomic.Uint64
+	logAtStart     atomic.Int64
+
+	late    atomic.Pointer[lateSnapshot] // nil while busy; only the applier changes it, or looks inside
+	lateLog int64                        // see host.MemoryLimit.LateLog
 
 	wantWhole atomic.Bool  // the next one has its database beside it, for a sender
 	whole     atomic.Bool  // the one that is being written has
@@ -48,6 +58,9 @@ type snapshotJob struct {
 	image    snapshot.Payload
 	paired   bool              // image is half of the state
 	database snapshot.Database // the other half, if it was asked for
+	asked    bool              // somebody waits for the snapshot
+	log      int64             // log bytes when the image was taken
+	entries  uint64            // between the last snapshot and the image
 }
 
 // RequestSnapshot asks for a snapshot after the next applied entries, however small the log is. It
@@ -86,6 +99,7 @@ func (s *snapshotter) await(ctx context.Context, changed <-chan struct{}) error 
 func newSnapshotter(n *Node, st *opened) *snapshotter {
 	s := &snapshotter{
 		n: n, dir: st.SnapshotDir, memory: int64(n.cfg.memory()),
+		lateLog: cmp.Or(n.cfg.lateLog, host.ProcessMemoryLimit().LateLog()),
 		jobs:    make(chan snapshotJob, 1),
 		tidyNow: make(chan struct{}, 1),
 		changed: make(chan struct{}), databases: map[uint64]int{},
@@ -103,12 +117,37 @@ func newSnapshotter(n *Node, st *opened) *snapshotter {
 	return s
 }
 
+// snapshotIfDue takes the image of a snapshot that is due, and has it written now or later.
+func (a *applier) snapshotIfDue() {
+	if a.voterless {
+		return
+	}
+	if a.at.Index < a.n.loop.replayTo {
+		return // the log that remains to be replayed would count as covered
+	}
+	s := a.n.snaps
+	if s.asked.Load() {
+		s.late.Store(nil) // a request is for the present state
+	}
+	if s.late.Load() == nil && s.due(a.count) {
+		j := s.newJob(snapshotMeta(a.at.Index, a.at.Term, a.members()), a.count)
+		if !s.postpone(j) {
+			a.startSnapshot(j)
+		}
+	}
+	if late := s.late.Load(); late != nil && s.endsWait(late, a.count) {
+		a.n.cfg.fired("late snapshot")
+		a.startSnapshot(late.job)
+		s.late.Store(nil)
+	}
+}
+
 // due reports whether it is time for a snapshot. Only the applier calls it.
 func (s *snapshotter) due(entries uint64) bool {
 	if s.busy.Load() {
 		return false
 	}
-	if s.asked.Load() || s.uncovered(entries) >= s.memory {
+	if s.asked.Load() || s.early.Load() || s.uncovered(entries) >= s.memory {
 		return true
 	}
 	if n := s.n.cfg.SnapshotCount; n > 0 {
@@ -124,29 +163,39 @@ func (s *snapshotter) mayWait(entries uint64) bool {
 	return replayCost(entries, s.logged()) < size && diskspace.Free(s.dir, s.n.cfg.WALDir) >= roomForLongLog(size)
 }
 
-// logged is how many bytes of log were written since the last snapshot was begun.
+// logged is how many bytes of log were written since the image of the last snapshot that was begun.
 func (s *snapshotter) logged() int64 { return s.n.disk.written.Load() - s.lastLog.Load() }
 
-// uncovered is how much memory a start would need for the log since the last snapshot was begun.
+// uncovered is how much memory a start would need for that log.
 func (s *snapshotter) uncovered(entries uint64) int64 {
 	return s.logged() + int64(entries)*entryCost
 }
 
-// start begins a snapshot of the published state. Only the applier calls it.
-func (s *snapshotter) start(index, term uint64, conf *raftpb.ConfState) {
-	s.busy.Store(true)
-	s.begun.Store(index)
-	s.asked.Store(false)
-	s.lastLog.Store(s.n.disk.written.Load())
-	j := snapshotJob{meta: snapshotMeta(index, term, conf), image: s.n.sm.Image()}
+// newJob takes an image of the published state, which serves all requests so far. Only the applier calls it.
+func (s *snapshotter) newJob(meta snapshot.Meta, entries uint64) snapshotJob {
+	s.early.Store(false)
+	j := snapshotJob{meta: meta, asked: s.asked.Swap(false), log: s.n.disk.written.Load(), entries: entries}
+	j.image = s.n.sm.Image()
 	if p, ok := j.image.(snapshot.Paired); ok {
 		j.paired = true
 		if s.wantWhole.Load() {
 			s.whole.Store(true)
 			s.wantWhole.Store(false)
-			j.database = p.Database()
+			j.database, j.asked = p.Database(), true
 		}
 	}
+	return j
+}
+
+// startSnapshot hands a job to the snapshot goroutine.
+func (a *applier) startSnapshot(j snapshotJob) {
+	s := a.n.snaps
+	s.appliedAtStart.Store(a.at.Index)
+	s.logAtStart.Store(a.n.disk.written.Load())
+	s.busy.Store(true)
+	s.begun.Store(j.meta.Index)
+	s.lastLog.Store(j.log)
+	a.count -= j.entries
 	s.jobs <- j
 }
 

@@ -25,10 +25,13 @@ import (
 // PandoShares at the end lists View.Shares, if there are any. PandoPendingShare is View.Pending.
 //
 // An Image holds on to the state and not to the store. Any goroutine may use it, as often and as long as it likes.
+// Only Bump and DropEventsBefore change it.
 type Image struct {
 	root     *tree.Node
 	index    uint64
 	events   []*eventhistory.Event
+	weight   int64 // the memory of events
+	replaced int64 // View.Replaced
 	capacity int
 	stats    Stats
 	version  uint64
@@ -56,6 +59,7 @@ func (s *Store) Image() *Image { return s.ImageOf(s.View()) }
 // ImageOf is Image for a state that was published a moment ago.
 func (s *Store) ImageOf(v *View) *Image {
 	i := &Image{root: v.Root(), index: v.Index, capacity: s.hub.Capacity(), shares: v.Shares, stats: s.stats.load(), version: storeVersion}
+	i.replaced = v.replaced
 	if v.V3 {
 		i.version = storeVersionV3
 	}
@@ -65,6 +69,7 @@ func (s *Store) ImageOf(v *View) *Image {
 	for _, e := range s.hub.Events() {
 		if e.Index() <= v.Index { // more may have been published since
 			i.events = append(i.events, e)
+			i.weight += e.Memory()
 		}
 	}
 	return i
@@ -72,7 +77,21 @@ func (s *Store) ImageOf(v *View) *Image {
 
 // Bump makes the image that of a state n indexes later, with an empty history: whoever waits for an index before that is told
 // to read again. The indexes of the nodes stay.
-func (i *Image) Bump(n uint64) { i.index, i.events = i.index+n, nil }
+func (i *Image) Bump(n uint64) { i.index, i.events, i.weight = i.index+n, nil, 0 }
+
+// DropEventsBefore shortens the image's history, and returns the memory of the remaining events.
+func (i *Image) DropEventsBefore(index uint64) (left int64) {
+	for len(i.events) > 0 && i.events[0].Index() < index {
+		i.weight -= i.events[0].Memory()
+		i.events[0] = nil
+		i.events = i.events[1:]
+	}
+	return i.weight
+}
+
+// Pinned is about how many bytes of the image's tree a later state no longer has. A key that is
+// overwritten again and again pins only its first value, so the size of the tree is a bound.
+func (i *Image) Pinned(now *View) int64 { return min(now.replaced-i.replaced, subtreeBytes(i.root)) }
 
 // WriteTo writes the image as JSON, the same bytes each time. Its memory does not grow with the store.
 func (i *Image) WriteTo(to io.Writer) (int64, error) {

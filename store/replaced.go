@@ -13,7 +13,9 @@ const (
 )
 
 // noteReplaced counts a node that leaves the tree, with all that is below it.
-func (s *Store) noteReplaced(n *tree.Node) {
+func (s *Store) noteReplaced(n *tree.Node) { s.replaced += subtreeBytes(n) }
+
+func subtreeBytes(n *tree.Node) int64 {
 	below := n.Below()
-	s.replaced += int64(len(n.Value())) + below.Bytes + (below.Nodes+1)*replacedNode
+	return int64(len(n.Value())) + below.Bytes + (below.Nodes+1)*replacedNode
 }

@@ -19,8 +19,12 @@ func (l MemoryLimit) Tree() int64 { return int64(max(l/8*3, min(l/2, 19<<20))) }
 func (l MemoryLimit) Events() int64 { return int64(max(l/8, 16<<20)) }
 
 // Log is how much log leads to a snapshot at the latest, and how much stays in memory for followers.
-// A start reads up to twice as much.
+// A start reads up to twice as much, and LateLog more.
 func (l MemoryLimit) Log() int { return int(min(max(l/10, 4<<20), 1<<29)) }
+
+// LateLog bounds the further log for which a snapshot with a heavy event history may wait. The size
+// of that history bounds it too.
+func (l MemoryLimit) LateLog() int64 { return int64(l / 12) }
 
 // Users bounds the records of v2's users and roles, which no quota counts. They are also held decoded.
 func (l MemoryLimit) Users() int64 { return int64(max(l/16, 2<<20)) }

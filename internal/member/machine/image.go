@@ -4,29 +4,49 @@ import (
 	"io"
 
 	"pando/internal/v3db"
+	"pando/raft"
 	"pando/snapshot"
 	"pando/store"
 )
 
 // Image is what a snapshot of the published state holds.
 func (m *Machine) Image() snapshot.Payload {
-	v := m.store.View()
+	v, image := m.store.View(), treeImage{m.store.Image(), m.store}
 	if !v.V3 {
-		return m.store.Image()
+		return image
 	}
-	return &withDatabase{Image: m.store.Image(), settle: m.v3.Cover(v.RaftIndex, v.RaftTerm), db: m.v3}
+	return &withDatabase{treeImage: image, settle: m.v3.Cover(v.RaftIndex, v.RaftTerm), db: m.v3}
 }
+
+// treeImage is the v2 half of a snapshot, and the store that has gone on since.
+type treeImage struct {
+	*store.Image
+	live *store.Store
+}
+
+// Trim implements raft.History.
+func (i treeImage) Trim() (left int64) {
+	oldest, _ := i.live.Hub().Span()
+	return i.DropEventsBefore(oldest)
+}
+
+// Pinned implements raft.History.
+func (i treeImage) Pinned() int64 { return i.Image.Pinned(i.live.View()) }
 
 // withDatabase is a snapshot to which a database belongs. It is not written before the database
 // durably has what it covers.
 type withDatabase struct {
-	*store.Image
+	treeImage
 	settle func()
 	db     *v3db.Database
 }
 
-// Package raft finds this by type assertion.
-var _ snapshot.Paired = (*withDatabase)(nil)
+// Package raft finds these by type assertion.
+var (
+	_ snapshot.Paired = (*withDatabase)(nil)
+	_ raft.History    = (*withDatabase)(nil)
+	_ raft.History    = treeImage{}
+)
 
 // Database implements snapshot.Paired.
 func (w *withDatabase) Database() snapshot.Database { return w.db.Pages() }
