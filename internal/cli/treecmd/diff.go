@@ -33,12 +33,12 @@ func Diff(ctx context.Context, s *session.Session, words []string) error {
 		if err != nil {
 			return err
 		}
-		return withOther(ctx, s, words[1], dir, func(other keyspace.Nodes, hasTTLs bool) error {
+		return withOther(ctx, s, words[1], dir, func(other keyspace.Nodes, saysTTLs bool) error {
 			here, err := withHidden(ctx, space, dir, l.Sorted, other)
 			if err != nil {
 				return err
 			}
-			c := comparison{space: space, have: here, want: other, wantHasTTLs: hasTTLs, otherExpiry: expiryWarning(s.Console)}
+			c := comparison{space: space, have: here, want: other, wantHasTTLs: saysTTLs, otherExpiry: expiryWarning(s.Console)}
 			different, err = printChanges(s.Console, c.changes())
 			return err
 		})
@@ -83,9 +83,9 @@ func diffStatus(different bool, err error) error {
 }
 
 // withOther calls do with a file, or with http://HOST:PORT/DIR, as if it were dir. Without a DIR it is
-// the same one there.
+// the same one there. saysTTLs is true of a file that import would hold to its TTLs.
 func withOther(ctx context.Context, s *session.Session, other, dir string,
-	do func(nodes keyspace.Nodes, hasTTLs bool) error) error {
+	do func(nodes keyspace.Nodes, saysTTLs bool) error) error {
 	if !strings.Contains(other, "://") {
 		return withKeyFile(s, other, func(f *v3file.File) error {
 			warnOfMissingKeys(s.Console, other, f)
@@ -105,6 +105,6 @@ func withOther(ctx context.Context, s *session.Session, other, dir string,
 		if err != nil {
 			return fmt.Errorf("%s: %w", console.WithoutPasswords(other), err)
 		}
-		return do(movedNodes(s, l.Sorted, from, dir), true)
+		return do(movedNodes(s, l.Sorted, from, dir), false)
 	})
 }
