@@ -253,7 +253,7 @@ func (a *applier) applyEntry(e *raftpb.Entry) error {
 	if err != nil {
 		return fmt.Errorf("log entry %d cannot be applied: %w", e.GetIndex(), err)
 	}
-	if id != 0 {
+	if id != 0 && a.n.waiters.has(id) { // the results of other members' entries may be large
 		a.results = append(a.results, applied{id: id, data: e.GetData(), result: result})
 	}
 	return nil

@@ -48,6 +48,13 @@ func (w *waiters) none() bool {
 	return len(w.byID) == 0
 }
 
+// has reports whether a proposal with an ID waits.
+func (w *waiters) has(id uint64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.byID[id] != nil
+}
+
 // forget removes a proposal. The caller holds the lock.
 func (w *waiters) forget(p *proposal) {
 	delete(w.byID, p.id)
