@@ -5,13 +5,16 @@ import (
 	"errors"
 	"slices"
 	"sort"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"pando/internal/wait"
 	"pando/store/share"
@@ -42,10 +45,10 @@ const (
 	catchUpRevisions = 1000
 )
 
-func newFanout(machineBytes int64) *Fanout {
+func newFanout(memoryBytes int64) *Fanout {
 	start := &Withheld{shown: make(chan struct{}), followed: make(chan struct{})}
 	close(start.shown)
-	return &Fanout{room: machineBytes / 16, latest: start}
+	return &Fanout{room: memoryBytes / 16, latest: start}
 }
 
 // CountWatch counts a watch that mvcc begins to serve (sign is 1), or stops serving (-1). A watch of
@@ -67,33 +70,44 @@ func (f *Fanout) end(tx mvcc.TxnWrite) {
 		for i, kv := range changes {
 			names[i], changes[i] = kv.Key, unwatched
 		}
-		defer close(f.withhold(tx.Rev()+1, tx.Rev()+1, names).shown)
+		defer close(f.withhold(tx.Rev()+1, tx.Rev()+1, spansOf(names)).shown)
 	}
 	tx.End()
 }
 
-// admitCatchUp reports whether mvcc may hand records of the file to so many watchers that lag.
-// Otherwise it withholds the records. mvcc's lock is held, so no watch begins meanwhile.
-func (f *Fanout) admitCatchUp(watches int64, changes, records [][]byte) bool {
+// catchUp reads the records from one revision up to another for so many watchers that lag. It withholds
+// the records if they are too many. mvcc's lock is held, so no watch begins meanwhile.
+func (f *Fanout) catchUp(tx backend.UnsafeReader, from, to []byte, watches int64) (changes, records [][]byte) {
+	most := f.room/(KeyOverhead+copyMemory) + 1 // even the list of all records might not fit
+	changes, records = tx.UnsafeRange(schema.Key, from, to, most)
+	switch {
+	case int64(len(changes)) >= most:
+		close(f.withhold(revisionOf(from), revisionOf(to)-1, []nameSpan{allNames}).shown)
+	case catchUpMemory(watches, changes, records) > f.room:
+		names := make([][]byte, len(records))
+		for i, record := range records {
+			names[i] = recordField(record, keyField)
+		}
+		close(f.withhold(revisionOf(from), revisionOf(to)-1, spansOf(names)).shown)
+	default:
+		return changes, records
+	}
+	return nil, nil
+}
+
+// catchUpMemory is the most bytes that mvcc needs to hand records to so many watchers.
+func catchUpMemory(watches int64, changes, records [][]byte) int64 {
 	var size, revisions, further int64
 	for i, change := range changes {
 		size += int64(len(records[i]) + KeyOverhead)
-		if mvcc.BytesToRev(change).Sub == 0 {
+		if i == 0 || revisionOf(change) != revisionOf(changes[i-1]) {
 			revisions++
 		} else {
 			further++
 		}
 	}
 	copies := min(watches, catchUpWatches) * (min(revisions, catchUpRevisions) + further)
-	if size+copies*copyMemory <= f.room {
-		return true
-	}
-	names := make([][]byte, len(records))
-	for i, record := range records {
-		names[i] = recordField(record, keyField)
-	}
-	close(f.withhold(revisionOf(changes[0]), revisionOf(changes[len(changes)-1]), names).shown)
-	return false
+	return size + copies*copyMemory
 }
 
 // slowWatchers is mvcc's gauge of the watchers that lag, which is all that mvcc tells of them. The
@@ -135,14 +149,21 @@ const (
 
 func cutName(name []byte) []byte { return name[:min(len(name), spanNameBytes)] }
 
-// withhold tells the streams of changes. It sorts names. The caller closes shown.
-func (f *Fanout) withhold(first, last int64, names [][]byte) *Withheld {
-	w := &Withheld{First: first, Last: last, shown: make(chan struct{}), followed: make(chan struct{})}
+var allNames = nameSpan{last: strings.Repeat("\xff", spanNameBytes)}
+
+// spansOf sorts names, and divides them into spans.
+func spansOf(names [][]byte) (spans []nameSpan) {
 	slices.SortFunc(names, bytes.Compare)
 	names = slices.CompactFunc(names, bytes.Equal)
 	for part := range slices.Chunk(names, (len(names)-1)/maxSpans+1) {
-		w.spans = append(w.spans, nameSpan{string(cutName(part[0])), string(cutName(part[len(part)-1]))})
+		spans = append(spans, nameSpan{string(cutName(part[0])), string(cutName(part[len(part)-1]))})
 	}
+	return spans
+}
+
+// withhold tells the streams of changes. The caller closes shown.
+func (f *Fanout) withhold(first, last int64, spans []nameSpan) *Withheld {
+	w := &Withheld{First: first, Last: last, spans: spans, shown: make(chan struct{}), followed: make(chan struct{})}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.latest.next = w

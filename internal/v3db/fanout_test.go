@@ -26,6 +26,7 @@ func TestWhichChangesAreWithheld(t *testing.T) {
 		"many keys for one watch":   {watches: 1, keys: 40},
 		"many for many":             {watches: 100, keys: 40, withheld: true},
 		"one watch that catches up": {watches: 1, keys: 40, late: true},
+		"too many to list":          {watches: 1, keys: 1000, late: true, withheld: true},
 		"many that catch up":        {watches: 100, keys: 40, late: true, withheld: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -81,7 +82,7 @@ func TestWithheldChangesConcernTheirWatches(t *testing.T) {
 			missed = missed || covers(key, end, changed)
 		}
 		exact := prefix == "" && count <= maxSpans
-		if got := newFanout(0).withhold(1, 1, names).Concerns(key, end); got != missed && (missed || exact) {
+		if got := newFanout(0).withhold(1, 1, spansOf(names)).Concerns(key, end); got != missed && (missed || exact) {
 			t.Errorf("the watch has missed a change: %t, and is concerned: %t", missed, got)
 		}
 	})

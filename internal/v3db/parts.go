@@ -130,7 +130,7 @@ func (rd *Reader) History(call Call, key, end []byte, first, last int64) (part H
 // firstRevisions lists the records of whole revisions, from first up to last at most. They are few,
 // unless they all belong to the first revision.
 func firstRevisions(tx backend.UnsafeReader, first, last int64) (changes, records [][]byte, upTo int64) {
-	const few = 16 << 10
+	const few = 8 << 10
 	list := func(limit int64) {
 		from := mvcc.RevToBytes(mvcc.Revision{Main: first}, mvcc.NewRevBytes())
 		to := mvcc.RevToBytes(mvcc.Revision{Main: last + 1}, mvcc.NewRevBytes())

@@ -35,15 +35,16 @@ type scanTx struct {
 
 // UnsafeRange implements backend.ReadTx.
 func (t *scanTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
-	keys, values = t.ReadTx.UnsafeRange(bucket, key, end, limit)
+	scansKeys := bucket.ID() == schema.Key.ID() && end != nil
+	if scansKeys && limit == 0 {
+		keys, values = t.d.fanout.catchUp(t.ReadTx, key, end, t.lagging())
+	} else {
+		keys, values = t.ReadTx.UnsafeRange(bucket, key, end, limit)
+	}
 	t.d.checkRevisions(bucket, keys)
-	switch {
-	case bucket.ID() != schema.Key.ID(), end == nil:
-	case limit > 0 && revisionOf(end) == math.MaxInt64: // only the index is read in parts up to there
-		t.memory.found(keys, values)
+	if scansKeys && limit > 0 && revisionOf(end) == math.MaxInt64 {
+		t.memory.found(keys, values) // only the index is read in parts up to the last possible revision
 		dropValues(values)
-	case !t.d.fanout.admitCatchUp(t.lagging(), keys, values):
-		return nil, nil
 	}
 	return keys, values
 }
