@@ -5,6 +5,10 @@ import "runtime/debug"
 // This file divides the process's memory limit among everything that v2 clients can make grow.
 // The parts leave room for the runtime and for garbage. All sizes are in bytes.
 
+// ProgramMemory is kept free of the heap on small machines: for the program's own pages, sockets, the
+// kernel and a shell.
+const ProgramMemory = 24 << 20
+
 // MemoryLimit is what the garbage collector keeps the process below.
 type MemoryLimit int64
 

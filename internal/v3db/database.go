@@ -115,10 +115,10 @@ func New(path string, sharing *share.Sharing, o Options) *Database {
 	file, margin := &d.liveFile, diskspace.NewMargin(fsys.OS, path)
 	d.lifetimes = lifetimes{ttl: cmp.Or(max(0, o.AuthTokenTTL), defaultTokenTTL), used: map[string]time.Time{}}
 	d.lessor = &Leases{file: file, ends: map[lease.LeaseID]int64{}}
-	d.fanout = newFanout(o.Account.Machine())
+	d.fanout = newFanout(o.Account.Memory())
 	d.records = recordLog{file: file, sharing: sharing, options: &d.options}
 	d.diskRoom = diskRoom{file: file, log: o.Logger, margin: margin, forecast: margin.Look, stop: make(chan struct{})}
-	d.maxWork = o.Account.Machine() / 32
+	d.maxWork = o.Account.Memory() / 32
 	d.space = Space{
 		file: file, disk: &d.diskRoom, records: &d.records, keys: d.KV,
 		leases: d.lessor, expiries: sharedExpiries{sharing: sharing},

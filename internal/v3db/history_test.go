@@ -24,10 +24,11 @@ type tight struct {
 	compactions []int64
 }
 
+// newTight has a machine of which the program leaves memoryBytes, which is half.
 func newTight(t *testing.T, memoryBytes, quotaBytes int64) *tight {
 	v2 := store.New(store.Options{})
 	d := &tight{t: t, Database: New(filepath.Join(t.TempDir(), "db"), share.New(v2), Options{
-		Store: v2, Account: quota.NewAccount(v2, memoryBytes), QuotaBytes: quotaBytes, Patience: time.Hour, Logger: zap.NewNop(),
+		Store: v2, Account: quota.NewAccount(v2, 2*memoryBytes), QuotaBytes: quotaBytes, Patience: time.Hour, Logger: zap.NewNop(),
 	})}
 	must.Succeed(t, d.Begin(0, 4, false))
 	must.Succeed(t, d.Open(5, 1))

@@ -180,8 +180,8 @@ func (p *Space) memoryShortage(need cost) lack {
 		return lack{}
 	}
 	return lack{
-		why: fmt.Sprintf("the keys, their revisions and the leases take %d MiB of memory, and may take %d of this machine's %d MiB: "+
-			"delete keys with `pando rm --v3 -r` and compact the history, or add memory", used>>20, allowed>>20, p.account.Machine()>>20),
+		why: fmt.Sprintf("the keys, their revisions and the leases take %d MiB of memory, and may take %d MiB: "+
+			"delete keys with `pando rm --v3 -r` and compact the history, or add memory", used>>20, allowed>>20),
 		history: excess <= history,
 	}
 }

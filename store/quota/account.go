@@ -3,21 +3,22 @@ package quota
 import (
 	"cmp"
 
+	"pando/internal/host"
 	"pando/store"
 )
 
 // Account is the memory that the keys of both APIs take on one member. Any goroutine may use it.
 //
-// Together the keys may take five eighths of the machine. Each API is sure of one eighth, so neither
-// can take more than half. The other three eighths are for the log, v2's events, the clients,
-// compaction and garbage.
+// Together the keys may take five eighths of the memory that the program itself leaves. Each API is
+// sure of one eighth, so neither can take more than half. The other three eighths are for the log,
+// v2's events, the clients, compaction and garbage.
 //
 // The memory is counted, and not measured. The heap also holds garbage and the requests of clients,
 // and a start has neither. The count decides only what this member proposes.
 type Account struct {
-	machine int64
-	v2      *store.Store
-	v3      V3
+	memory int64
+	v2     *store.Store
+	v3     V3
 }
 
 // V3 is the v3 half of the state.
@@ -35,34 +36,34 @@ func (noV3) MakeRoom(func() bool)         {}
 
 // NewAccount returns the account of a machine or container with so many bytes, or 0 if that is unknown.
 func NewAccount(v2 *store.Store, machineBytes int64) *Account {
-	return &Account{machine: cmp.Or(machineBytes, 1<<60), v2: v2, v3: noV3{}}
+	return &Account{memory: cmp.Or(machineBytes-min(machineBytes/2, host.ProgramMemory), 1<<60), v2: v2, v3: noV3{}}
 }
 
 // Join adds the v3 half. It is called before the Account is used.
 func (a *Account) Join(v3 V3) { a.v3 = v3 }
 
-// Machine returns the bytes of the machine or the container.
-func (a *Account) Machine() int64 { return a.machine }
+// Memory returns the bytes of the machine or the container that the program itself leaves.
+func (a *Account) Memory() int64 { return a.memory }
 
 // room is how much one API may take while the other API takes so many bytes. Only an operator's
-// quota makes most larger than half of the machine.
+// quota makes most larger than half of the memory.
 func (a *Account) room(most, other int64) int64 {
-	sure := a.machine / 8
-	left := max(most, a.machine/2) - max(0, other-sure)
+	sure := a.memory / 8
+	left := max(most, a.memory/2) - max(0, other-sure)
 	return min(most, max(sure, left))
 }
 
 // RoomForV3 is how many bytes the v3 half may take.
-func (a *Account) RoomForV3() int64 { return a.room(a.machine/2, Used(a.v2.View())) }
+func (a *Account) RoomForV3() int64 { return a.room(a.memory/2, Used(a.v2.View())) }
 
 // LeastForWork is the room for work that is always left, so that a full member can delete.
-func (a *Account) LeastForWork() int64 { return a.machine / 16 }
+func (a *Account) LeastForWork() int64 { return a.memory / 16 }
 
 // RoomForWork is how many bytes requests may take while they are carried out. The second result
 // assumes that the history is gone.
 func (a *Account) RoomForWork() (now, withoutHistory int64) {
 	v3, history := a.v3.Memory()
-	left := a.machine/8*5 - Used(a.v2.View()) - v3
+	left := a.memory/8*5 - Used(a.v2.View()) - v3
 	return max(a.LeastForWork(), left), max(a.LeastForWork(), left+history)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/host"
 	"pando/store"
 )
 
@@ -21,9 +22,9 @@ func (v *countedV3) MakeRoom(short func() bool) {
 	short()
 }
 
-// smallMachine has 64 MiB, of which the keys may take 40.
+// smallMachine has 64 MiB beside the program, of which the keys may take 40.
 func smallMachine(quotaBytes int64, v3 *countedV3) (*Account, *Quota) {
-	a := NewAccount(store.New(store.Options{}), 64*mib)
+	a := NewAccount(store.New(store.Options{}), 64*mib+host.ProgramMemory)
 	a.Join(v3)
 	return a, New(a, quotaBytes, 40*mib, zap.NewNop())
 }
@@ -73,9 +74,9 @@ func TestV2KeepsItsQuotaAndReservesBesideV3(t *testing.T) {
 		t.Errorf("the quota is %d, although both APIs fit", limit)
 	}
 	fillV2(q)
-	v3.keys = a.machine / 2 // through other members
+	v3.keys = a.memory / 2 // through other members
 	if limit, _ := q.Usage(); limit != 8*mib {
-		t.Errorf("the quota is %d beside a full v3, want an eighth of the machine", limit)
+		t.Errorf("the quota is %d beside a full v3, want an eighth of the memory", limit)
 	}
 	lock := put("/service/leader", 100)
 	lock.Expiration = 1 << 62

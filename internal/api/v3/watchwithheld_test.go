@@ -51,7 +51,7 @@ type watchedKeys struct {
 func newWatchedKeys(t *testing.T, random *rand.Rand) *watchedKeys {
 	v2, o := store.New(store.Options{}), Options{Logger: zap.NewNop(), ProgressInterval: 70 * time.Millisecond}
 	d := v3db.New(filepath.Join(t.TempDir(), "db"), share.New(v2),
-		v3db.Options{Store: v2, Account: quota.NewAccount(v2, 2<<20), Logger: o.Logger})
+		v3db.Options{Store: v2, Account: quota.NewAccount(v2, 4<<20), Logger: o.Logger})
 	t.Cleanup(func() { d.Close() })
 	o.Guard, o.Budget = access.New(access.Options{V3: d.Users()}), budget.New(budget.Options{Data: d.Size})
 	must.Succeed(t, d.Begin(0, 4, false))

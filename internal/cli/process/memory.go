@@ -21,12 +21,9 @@ func LimitMemory(given int64, l host.Limits) {
 	}
 }
 
-// leastSpare is kept free of the heap on small machines: for the program's own pages, sockets, the kernel and a shell.
-const leastSpare = 24 << 20
-
-// heapLimit is how much of the memory is for Go: all but a tenth or leastSpare, and half of it in any case.
+// heapLimit is how much of the memory is for Go: all but a tenth or host.ProgramMemory, and half of it in any case.
 func heapLimit(l host.Limits) int64 {
-	return l.Memory - min(l.Memory/2, max(l.Memory/10, leastSpare))
+	return l.Memory - min(l.Memory/2, max(l.Memory/10, host.ProgramMemory))
 }
 
 const (

@@ -100,7 +100,7 @@ var (
 	keyMemory = describe("pando_key_memory_bytes",
 		"Memory that is counted for the keys of both APIs, with v3's history and leases.")
 	keyMemoryLimit = describe("pando_key_memory_limit_bytes",
-		"The value of pando_key_memory_bytes at which v3 puts are refused. It is half of the memory, and grows "+
+		"The value of pando_key_memory_bytes at which v3 puts are refused. It is about half of the memory, and grows "+
 			"with the v2 keys, usually up to five eighths.")
 	ownClock = describe("pando_clock_difference_seconds",
 		"How far this member's clock is ahead of the cluster's time, negative if it is behind. The members "+
