@@ -55,19 +55,27 @@ func (p *Space) DropHistory(ctx context.Context, compact func(revision int64) bo
 	p.compactor.Store(c)
 	trend := trend{least: p.fullness()}
 	for wait.Beat(ctx, crowdedLook) {
-		if p.disk.Paused() != nil { // mvcc may wait for the disk
-			continue
-		}
-		if trend.isDue(p.fullness(), p.index.Load().finished.Load()) {
-			p.compactEarly(c)
-		}
-		// A member without room fails its health check, so it may get no write that would make room.
-		if missing := p.lackForPuts(); missing.why == "" {
+		fullness := p.fullness()
+		early := trend.isDue(fullness, p.index.Load().finished.Load())
+		switch {
+		case fullness <= crowded:
 			p.foundRoom()
-		} else if missing.history {
-			p.MakeRoom(func() bool { return p.lackForPuts().history })
+		case p.disk.Paused() != nil: // mvcc may wait for the disk
+		case early:
+			p.compactEarly(c)
+		case p.historyStopsPuts():
+			// A member without room fails its health check, so it may get no write that would make room.
+			p.MakeRoom(p.historyStopsPuts)
 		}
 	}
+}
+
+func (p *Space) historyStopsPuts() bool {
+	missing := p.lackForPuts()
+	if missing.why == "" {
+		p.foundRoom()
+	}
+	return missing.history
 }
 
 // fullness is the used part of the memory or of the quota, whichever is greater.
