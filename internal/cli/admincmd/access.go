@@ -107,6 +107,10 @@ func AuthImport(f *flags.Set) session.Action {
 		if len(words) == 0 {
 			return exit.Usage("auth import needs a file, or - for standard input")
 		}
+		c, err := connectForAccess(ctx, s) // first, because a password may precede the file on standard input
+		if err != nil {
+			return err
+		}
 		body, err := session.AwaitInput(s, func() ([]byte, error) { return readAccessFile(words[0], s.In) })
 		if err != nil {
 			return err
@@ -114,10 +118,6 @@ func AuthImport(f *flags.Set) session.Action {
 		query := url.Values{}
 		for name, isSet := range options {
 			query.Set(name, strconv.FormatBool(*isSet))
-		}
-		c, err := connectForAccess(ctx, s)
-		if err != nil {
-			return err
 		}
 		var result policy.Result
 		if err := c.ImportAccess(ctx, query, body, &result); err != nil {
