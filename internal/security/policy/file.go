@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"pando/internal/security/auth"
 )
@@ -205,15 +206,19 @@ func (f *File) Check() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Roles)) {
 		if err := checkRole(name, f.Roles[name]); err != nil {
-			return refuse(http.StatusBadRequest, "role %s: %v", Word(name), err)
+			return refuseEntry("role", name, err)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Users)) {
 		if err := checkEntryName(name); err != nil {
-			return refuse(http.StatusBadRequest, "user %s: %v", Word(name), err)
+			return refuseEntry("user", name, err)
 		}
 	}
 	return nil
+}
+
+func refuseEntry(kind, name string, cause error) error {
+	return refuse(http.StatusBadRequest, "%s %s: %v", kind, Word(name), cause)
 }
 
 func checkEntryName(name string) error {
@@ -279,7 +284,7 @@ func checkNewName(api API, name string) error {
 		return errors.New("the name is empty")
 	case len(raw) > maxName:
 		return fmt.Errorf("a name may have at most %d bytes", maxName)
-	case strings.ToValidUTF8(raw, "") != raw:
+	case !utf8.ValidString(raw):
 		return errors.New("a new name has to be UTF-8")
 	case api == V2 && (raw == "." || raw == ".." || strings.Contains(raw, "/")):
 		return errors.New("a name in v2 cannot have a slash, or be . or ..")

@@ -23,8 +23,8 @@ type ImportOptions struct {
 	KeepRoles bool
 	// CreateUsers creates the file's users even in an API where they get no role.
 	CreateUsers bool
-	// RemoveUsers and RemoveRoles are removed if they exist. The file must not name them.
-	RemoveUsers, RemoveRoles []string
+	// RemoveRoles are taken from their users and removed, if they exist. The file must not name them.
+	RemoveRoles []string
 	// Caller is the client whose rights have to cover the changes. It is nil for the member itself.
 	Caller *Caller
 	// From stands in the log for the origin of the changes.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 
 	"pando/internal/security/auth"
@@ -116,10 +115,6 @@ func (p *planner) add(s step) {
 	p.steps = append(p.steps, s)
 }
 
-func (p *planner) refuse(kind, name string, cause error) error {
-	return refuse(http.StatusBadRequest, "%s %s: %v", kind, Word(name), cause)
-}
-
 func (p *planner) planRoles() error {
 	for name, has := range p.has.Roles {
 		_, named := p.file.Roles[name]
@@ -137,7 +132,7 @@ func (p *planner) planRoles() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.file.Roles)) {
 		if err := p.planRole(name, p.file.Roles[name]); err != nil {
-			return p.refuse("role", name, err)
+			return refuseEntry("role", name, err)
 		}
 	}
 	return nil
@@ -182,7 +177,7 @@ func (p *planner) planUsers() error {
 		_, named := p.file.Users[name]
 		switch {
 		case named, name == auth.RootName:
-		case p.o.Prune, slices.Contains(p.o.RemoveUsers, name):
+		case p.o.Prune:
 			p.add(step{action: removeUser, name: name})
 		default: // v2 would keep the name of a removed role, and revive it with the next role of that name
 			p.changeRoles(name, has, slices.DeleteFunc(slices.Clone(has), p.isRemoved))
@@ -190,7 +185,7 @@ func (p *planner) planUsers() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.file.Users)) {
 		if err := p.planUser(name, p.file.Users[name].rolesIn(p.api)); err != nil {
-			return p.refuse("user", name, err)
+			return refuseEntry("user", name, err)
 		}
 	}
 	return nil
@@ -220,7 +215,7 @@ func (p *planner) planUser(name string, wanted []string) error {
 func (p *planner) undefined(role string) error {
 	if _, named := p.file.Roles[role]; named {
 		return fmt.Errorf("the role %s does not exist in %s. Give it below the other API, as in {%s: [ROLE]}",
-			Word(role), p.api, map[API]API{V2: V3, V3: V2}[p.api])
+			Word(role), p.api, other(p.api))
 	}
 	if p.isRemoved(role) {
 		return fmt.Errorf("the role %s is not in the file, so it would be pruned", Word(role))

@@ -86,21 +86,10 @@ func (r *Rules) inUse() []API {
 	return slices.DeleteFunc(slices.Clone(bothAPIs), func(api API) bool { return !r.of(api).InUse })
 }
 
-func (a *Accounts) hasUser(name string) bool {
-	_, found := a.Users[name]
-	return found
-}
-
 func (a *Accounts) hasRole(name string) bool {
 	_, found := a.Roles[name]
 	return found
 }
-
-// HasUser reports whether either API has a user of that name.
-func (r *Rules) HasUser(name string) bool { return r.V2.hasUser(name) || r.V3.hasUser(name) }
-
-// HasRole reports whether either API has a role of that name.
-func (r *Rules) HasRole(name string) bool { return r.V2.hasRole(name) || r.V3.hasRole(name) }
 
 // userNames returns the sorted names of the users of some APIs.
 func (r *Rules) userNames(apis []API) (names []string) {

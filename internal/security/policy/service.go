@@ -22,6 +22,13 @@ const (
 
 var bothAPIs = []API{V2, V3}
 
+func other(api API) API {
+	if api == V2 {
+		return V3
+	}
+	return V2
+}
+
 // RecordsV3 reads the users and roles of the v3 API. Any goroutine may call its methods.
 type RecordsV3 interface {
 	// All returns the users and the roles of one state.

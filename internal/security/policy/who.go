@@ -47,18 +47,19 @@ type Reach struct {
 // only anybody's rights allow. The error is that of ctx.
 func (s *Service) Who(ctx context.Context, v *store.View, key string, reach Reach) ([]Row, error) {
 	q := question{Service: s, view: v, now: s.o.Guard.At(v), rules: s.rulesAt(v), key: key, reach: reach}
+	var apis []API
 	if s.o.Guard.Serves(v, access.WithV2) {
-		q.apis = append(q.apis, V2)
+		apis = append(apis, V2)
 	}
 	if v.V3 || s.o.OffersV3() {
-		q.apis = append(q.apis, V3)
+		apis = append(apis, V3)
 	}
 	rows := []Row{}
 	for _, user := range sortedSet(q.rules.userNames(bothAPIs), []string{anybody}) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		for _, api := range q.apis {
+		for _, api := range apis {
 			rows = append(rows, q.rows(ctx, api, user)...)
 		}
 	}
@@ -74,7 +75,6 @@ type question struct {
 	view  *store.View
 	now   access.State
 	rules *Rules
-	apis  []API
 	key   string
 	reach Reach
 	// public lists the APIs in which every client can read the key.
@@ -107,13 +107,6 @@ func (q *question) rows(ctx context.Context, api API, user string) (rows []Row) 
 		rows = append(rows, Row{User: user, API: api, Read: true, Through: "role root of " + string(other(api)) + ": a backup"})
 	}
 	return rows
-}
-
-func other(api API) API {
-	if api == V2 {
-		return V3
-	}
-	return V2
 }
 
 // isAdmitted reports whether the guard admits a user where it asks for a root.

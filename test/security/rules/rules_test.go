@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -104,6 +105,28 @@ func TestAnImportKeepsItsCaller(t *testing.T) {
 	m.Pando(t, "auth", "import", clitest.Saved(t, "users: {app: [root]}"))
 	if out, status := server.TryPando(t, as("app", "get /app/k")...); status == 0 {
 		t.Errorf("a pruned holder's certificate has the rights of the next user of its name: %s", out)
+	}
+}
+
+func TestAnImportEndsWithItsCallersRole(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	for api, root := range map[string]string{"v2": "-u root:two", "v3": "--v3 -u root:three"} {
+		s, lines := startLocked(t), []string{"roles:"}
+		for i := range policy.MaxEntries { // far more than the import can add before the role is taken
+			lines = append(lines, fmt.Sprintf("  r%05d: {%s: {}}", i, api))
+		}
+		clitest.Run(t, s, root+" user add admin:pw", root+" user grant admin --roles root")
+		file := clitest.Saved(t, strings.Join(lines, "\n"))
+		running := clitest.Launch(t, clitest.At(s.Endpoint, "-u admin:pw auth import "+file)...)
+		server.Eventually(t, "the import has begun", func() error {
+			_, _, err := clitest.Try(t, s.Endpoint, root+" role get r00000")
+			return err
+		})
+		clitest.Run(t, s, root+" user revoke admin --roles root")
+		roles := clitest.Run(t, s, root+" role list")
+		running.Exits(t, 1, "stopped after", "a root of "+api)
+		wantOutput(t, clitest.Run(t, s, root+" role list"), roles)
 	}
 }
 
