@@ -2,12 +2,12 @@ package access
 
 import (
 	"context"
+	"slices"
 
 	"golang.org/x/crypto/bcrypt"
 
 	"pando/internal/security/auth"
 	"pando/store"
-	"pando/tree"
 )
 
 // accepted says which of a user's passwords a check accepts. Where the roots of both APIs are admitted,
@@ -21,18 +21,23 @@ const (
 	eitherRootPassword          // for a root of v3, whose namesake may be a root of v2
 )
 
-// memories remember checked passwords. They hold for one state of the users of both APIs, and have at
-// most three elements for each name.
+// memories remember checked passwords. They hold for one state of v3's users.
 type memories struct {
-	v2     *tree.Node
 	v3     uint64
 	byUser map[memoryKey]*auth.Memory
 }
 
-// memoryKey names a user and a kind of check. All unknown users share the empty name.
+// maxMemories bounds the memories, which keep the keys of v2's earlier users and passwords.
+const maxMemories = 1 << 16
+
+// memoryKey names a user and a kind of check. All unknown users share the empty name. The key has all of
+// v2's records that the check depends on. So a change of another user needs no new check, which a
+// series of changes could otherwise outrun for as long as it lasts.
 type memoryKey struct {
-	name string
-	kind accepted
+	name   string
+	kind   accepted
+	hashV2 string
+	rootV2 bool
 }
 
 // CheckPasswordV3 checks the password of a user of the v3 API. The errors are those of package auth.
@@ -42,13 +47,13 @@ func (g *Guard) CheckPasswordV3(ctx context.Context, c auth.Credentials) error {
 
 func (g *Guard) checkPassword(ctx context.Context, v *store.View, c auth.Credentials, kind accepted) error {
 	revision := g.o.V3.Revision() // first, so that no result is remembered under a later revision
-	_, notInV2 := g.o.V2.User(v, c.User)
+	inV2, notInV2 := g.o.V2.User(v, c.User)
 	known := g.o.V3.Exists(c.User) || notInV2 == nil
-	key := memoryKey{kind: kind}
+	key := memoryKey{kind: kind, hashV2: inV2.Password, rootV2: slices.Contains(inV2.Roles, auth.RootName)}
 	if known {
 		key.name = c.User
 	}
-	return g.o.V2.Check(ctx, c, g.memoryOf(key, v.AuthRecords(), revision), func(password string) bool {
+	return g.o.V2.Check(ctx, c, g.memoryOf(key, revision), func(password string) bool {
 		right := g.hasPassword(v, c.User, password, kind)
 		if !g.passwordsV3() { // every password fails now, and switching passwords on keeps the revision
 			g.forgetPasswords()
@@ -72,11 +77,11 @@ func (g *Guard) hasPassword(v *store.View, name, password string, kind accepted)
 	return bcrypt.CompareHashAndPassword([]byte(user.Password), []byte(password)) == nil
 }
 
-func (g *Guard) memoryOf(key memoryKey, v2 *tree.Node, v3 uint64) *auth.Memory {
+func (g *Guard) memoryOf(key memoryKey, v3 uint64) *auth.Memory {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.memories.byUser == nil || g.memories.v2 != v2 || g.memories.v3 != v3 {
-		g.memories = memories{v2, v3, map[memoryKey]*auth.Memory{}}
+	if g.memories.byUser == nil || g.memories.v3 != v3 || len(g.memories.byUser) > maxMemories {
+		g.memories = memories{v3, map[memoryKey]*auth.Memory{}}
 	}
 	if g.memories.byUser[key] == nil {
 		g.memories.byUser[key] = new(auth.Memory)
