@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc/status"
 
@@ -123,11 +124,9 @@ func (f *File) hasSection(api API) bool {
 
 // run makes the steps one after the other. Each step is durable before the next step begins.
 func (s *Service) run(ctx context.Context, steps []step, from string) error {
+	w := writer{v2: s.o.V2, v3: s.o.ChangesV3, from: from, burstBegan: time.Now()}
 	for done, step := range steps {
-		err := ctx.Err()
-		if err == nil {
-			err = s.write(ctx, step, from)
-		}
+		err := w.write(ctx, step)
 		if errors.Is(err, context.Canceled) {
 			return err
 		}

@@ -4,22 +4,49 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 
 	"pando/internal/security/auth"
+	"pando/internal/wait"
 )
 
-func (s *Service) write(ctx context.Context, step step, from string) error {
-	if step.api == V2 {
-		return writeV2(ctx, s.o.V2, step, from)
+// writer makes the steps of one import.
+type writer struct {
+	v2         *auth.Service
+	v3         ChangesV3
+	from       string
+	burstBegan time.Time
+}
+
+// burst is how long an import changes the rules without a pause.
+const burst = 250 * time.Millisecond
+
+// pace comes before each log entry. A change of the rules makes every write that is under way start
+// again, so a write from a distant member would never get between two changes. After each burst, the
+// import therefore pauses for as long as the burst has taken.
+func (w *writer) pace(ctx context.Context) error {
+	if busy := time.Since(w.burstBegan); busy >= burst {
+		wait.Sleep(ctx, busy)
+		w.burstBegan = time.Now()
 	}
-	return writeV3(ctx, s.o.ChangesV3, step)
+	return ctx.Err()
+}
+
+func (w *writer) write(ctx context.Context, s step) error {
+	if err := w.pace(ctx); err != nil {
+		return err
+	}
+	if s.api == V2 {
+		return w.writeV2(ctx, s)
+	}
+	return w.writeV3(ctx, s)
 }
 
 // writeV2 makes a step in one log entry.
-func writeV2(ctx context.Context, v2 *auth.Service, s step, from string) (err error) {
-	name := Unspell(s.name)
+func (w *writer) writeV2(ctx context.Context, s step) (err error) {
+	v2, from, name := w.v2, w.from, Unspell(s.name)
 	// The lists are never nil, because etcd's clients expect a list and not null.
 	patterns := &auth.Permissions{KV: auth.Patterns{Read: convert[string](s.grants.Read), Write: convert[string](s.grants.Write)}}
 	switch s.action {
@@ -59,8 +86,8 @@ func unspellAll(names []string) []string {
 }
 
 // writeV3 makes a step in one log entry for each role or range.
-func writeV3(ctx context.Context, v3 ChangesV3, s step) error {
-	name := Unspell(s.name)
+func (w *writer) writeV3(ctx context.Context, s step) error {
+	v3, name := w.v3, Unspell(s.name)
 	switch s.action {
 	case removeUser:
 		return v3.RemoveUser(ctx, name)
@@ -71,13 +98,16 @@ func writeV3(ctx context.Context, v3 ChangesV3, s step) error {
 	case addUser:
 		return v3.AddUser(ctx, name)
 	case revoke, grant:
-		return writeRanges(ctx, v3, s)
+		return w.writeRanges(ctx, s)
 	}
 	change := v3.GrantRole
 	if s.action == takeRoles {
 		change = v3.RevokeRole
 	}
 	for _, role := range s.roles {
+		if err := w.pace(ctx); err != nil {
+			return err
+		}
 		if err := change(ctx, name, Unspell(role)); err != nil {
 			return err
 		}
@@ -87,9 +117,12 @@ func writeV3(ctx context.Context, v3 ChangesV3, s step) error {
 
 // writeRanges changes a role's rights. v3 revokes both rights to a range at once, so a right that the
 // role keeps is granted again.
-func writeRanges(ctx context.Context, v3 ChangesV3, s step) error {
-	role := Unspell(s.name)
+func (w *writer) writeRanges(ctx context.Context, s step) error {
+	v3, role := w.v3, Unspell(s.name)
 	for _, pattern := range sortedSet(s.grants.Read, s.grants.Write) {
+		if err := w.pace(ctx); err != nil {
+			return err
+		}
 		keys := pattern.keys()
 		p := &authpb.Permission{Key: []byte(keys.key), RangeEnd: []byte(keys.end)}
 		if s.action == revoke {

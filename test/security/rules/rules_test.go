@@ -9,6 +9,7 @@ import (
 
 	"pando/internal/security/policy"
 	"pando/test/harness/clitest"
+	"pando/test/harness/cluster"
 	"pando/test/harness/managed"
 	"pando/test/harness/manual"
 	"pando/test/harness/need"
@@ -112,12 +113,8 @@ func TestAnImportEndsWithItsCallersRole(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	for api, root := range map[string]string{"v2": "-u root:two", "v3": "--v3 -u root:three"} {
-		s, lines := startLocked(t), []string{"roles:"}
-		for i := range policy.MaxEntries { // far more than the import can add before the role is taken
-			lines = append(lines, fmt.Sprintf("  r%05d: {%s: {}}", i, api))
-		}
+		s, file := startLocked(t), manyRoles(t, api)
 		clitest.Run(t, s, root+" user add admin:pw", root+" user grant admin --roles root")
-		file := clitest.Saved(t, strings.Join(lines, "\n"))
 		running := clitest.Launch(t, clitest.At(s.Endpoint, "-u admin:pw auth import "+file)...)
 		server.Eventually(t, "the import has begun", func() error {
 			_, _, err := clitest.Try(t, s.Endpoint, root+" role get r00000")
@@ -128,6 +125,32 @@ func TestAnImportEndsWithItsCallersRole(t *testing.T) {
 		running.Exits(t, 1, "stopped after", "a root of "+api)
 		wantOutput(t, clitest.Run(t, s, root+" role list"), roles)
 	}
+}
+
+// A follower's writes have the longer way, and so lose each race with the leader's changes of the rules.
+func TestALongImportLetsOtherWritesThrough(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3, Steady: true})
+	leader, follower := c.Members()[1], c.Members()[2]
+	running := clitest.Launch(t, clitest.At(leader.Endpoint, "--no-sync auth import "+manyRoles(t, "v2"))...)
+	server.AwaitAnswer(t, leader.Endpoint+"/v2/auth/roles/r00000", http.StatusOK, "r00000")
+	for range 10 {
+		server.Put(t, follower.Endpoint, "/k", "v")
+	}
+	if !running.Running() {
+		t.Errorf("the writes have waited for the end of the import: %.200s", running.Log())
+	}
+	running.Kill()
+}
+
+// manyRoles returns a file whose import lasts far longer than a few requests.
+func manyRoles(t *testing.T, api string) string {
+	lines := []string{"roles:"}
+	for i := range policy.MaxEntries {
+		lines = append(lines, fmt.Sprintf("  r%05d: {%s: {}}", i, api))
+	}
+	return clitest.Saved(t, strings.Join(lines, "\n"))
 }
 
 func TestBadFilesAreRefused(t *testing.T) {
