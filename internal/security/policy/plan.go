@@ -32,7 +32,7 @@ type step struct {
 	name   string
 	roles  []string // that the user loses or gets
 	grants Grants   // that the role loses or gets
-	after  Grants   // all that the role has after revoke or grant
+	after  Grants   // all that the role has after the step
 }
 
 // Change is a line of an import's output.
@@ -62,6 +62,10 @@ func (s *step) changes() (all []Change) {
 	if s.action <= takeRoles || s.action >= addUser {
 		whole.Kind = "user"
 	}
+	switch s.action {
+	case addUser, addRole, removeUser, removeRole:
+		all = append(all, whole)
+	}
 	add := func(what string) {
 		part := whole
 		part.What = what
@@ -75,9 +79,6 @@ func (s *step) changes() (all []Change) {
 	}
 	for _, p := range s.grants.Write {
 		add("write " + p.String())
-	}
-	if all == nil {
-		return []Change{whole}
 	}
 	return all
 }
@@ -141,21 +142,19 @@ func (p *planner) planRoles() error {
 func (p *planner) planRole(name string, entry Role) error {
 	wanted := entry.grantsIn(p.api, name)
 	has, exists := p.has.Roles[name]
-	if !exists && entry.existsIn(p.api, name) {
-		if err := checkNewName(p.api, name); err != nil {
-			return err
-		}
-		p.roleAfter[name] = true
-		p.add(step{action: addRole, name: name})
-	}
 	gained := wanted.minus(has)
 	for _, pattern := range slices.Concat(gained.Read, gained.Write) {
 		if err := checkNewPattern(p.api, pattern); err != nil {
 			return err
 		}
 	}
-	p.changeRights(name, has, wanted)
-	return nil
+	if exists || !entry.existsIn(p.api, name) {
+		p.changeRights(name, has, wanted)
+		return nil
+	}
+	p.roleAfter[name] = true
+	p.add(step{action: addRole, name: name, grants: wanted, after: wanted})
+	return checkNewName(p.api, name)
 }
 
 func (p *planner) changeRights(name string, has, wanted Grants) {
@@ -203,10 +202,8 @@ func (p *planner) planUser(name string, wanted []string) error {
 		wanted = sortedSet(wanted, has)
 	}
 	if !exists && (len(wanted) > 0 || p.o.CreateUsers) {
-		if err := checkNewName(p.api, name); err != nil {
-			return err
-		}
-		p.add(step{action: addUser, name: name})
+		p.add(step{action: addUser, name: name, roles: wanted})
+		return checkNewName(p.api, name)
 	}
 	p.changeRoles(name, has, wanted)
 	return nil

@@ -23,7 +23,7 @@ type writer struct {
 // burst is how long an import changes the rules without a pause.
 const burst = 250 * time.Millisecond
 
-// pace comes before each log entry. A change of the rules makes every write that is under way start
+// pace comes before each log entry. Most changes of the rules make every write that is under way start
 // again, so a write from a distant member would never get between two changes. After each burst, the
 // import therefore pauses for as long as the burst has taken.
 func (w *writer) pace(ctx context.Context) error {
@@ -63,7 +63,7 @@ func (w *writer) writeV2(ctx context.Context, s step) (err error) {
 	case grant:
 		_, _, err = v2.PutRole(ctx, from, auth.Role{Role: name, Grant: patterns})
 	case addUser:
-		err = v2.AddCertifiedUser(ctx, from, name)
+		err = v2.AddCertifiedUser(ctx, from, name, unspellAll(s.roles)...)
 	case giveRoles:
 		_, _, err = v2.PutUser(ctx, from, auth.User{User: name, Grant: unspellAll(s.roles)})
 	}
@@ -94,15 +94,26 @@ func (w *writer) writeV3(ctx context.Context, s step) error {
 	case removeRole:
 		return v3.RemoveRole(ctx, name)
 	case addRole:
-		return v3.AddRole(ctx, name)
+		if err := v3.AddRole(ctx, name); err != nil {
+			return err
+		}
+		return w.writeRanges(ctx, s)
 	case addUser:
-		return v3.AddUser(ctx, name)
+		if err := v3.AddUser(ctx, name); err != nil {
+			return err
+		}
+		return w.writeRoles(ctx, s)
 	case revoke, grant:
 		return w.writeRanges(ctx, s)
 	}
-	change := v3.GrantRole
+	return w.writeRoles(ctx, s)
+}
+
+// writeRoles changes a user's roles.
+func (w *writer) writeRoles(ctx context.Context, s step) error {
+	name, change := Unspell(s.name), w.v3.GrantRole
 	if s.action == takeRoles {
-		change = v3.RevokeRole
+		change = w.v3.RevokeRole
 	}
 	for _, role := range s.roles {
 		if err := w.pace(ctx); err != nil {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/internal/security/policy"
 	"pando/test/harness/clitest"
@@ -127,23 +128,6 @@ func TestAnImportEndsWithItsCallersRole(t *testing.T) {
 	}
 }
 
-// A follower's writes have the longer way, and so lose each race with the leader's changes of the rules.
-func TestALongImportLetsOtherWritesThrough(t *testing.T) {
-	need.Long(t)
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Size: 3, Steady: true})
-	leader, follower := c.Members()[1], c.Members()[2]
-	running := clitest.Launch(t, clitest.At(leader.Endpoint, "--no-sync auth import "+manyRoles(t, "v2"))...)
-	server.AwaitAnswer(t, leader.Endpoint+"/v2/auth/roles/r00000", http.StatusOK, "r00000")
-	for range 10 {
-		server.Put(t, follower.Endpoint, "/k", "v")
-	}
-	if !running.Running() {
-		t.Errorf("the writes have waited for the end of the import: %.200s", running.Log())
-	}
-	running.Kill()
-}
-
 // manyRoles returns a file whose import lasts far longer than a few requests.
 func manyRoles(t *testing.T, api string) string {
 	lines := []string{"roles:"}
@@ -151,6 +135,33 @@ func manyRoles(t *testing.T, api string) string {
 		lines = append(lines, fmt.Sprintf("  r%05d: {%s: {}}", i, api))
 	}
 	return clitest.Saved(t, strings.Join(lines, "\n"))
+}
+
+// A distant follower's writes lose each race with the leader's changes of the rules.
+func TestALongImportLetsOtherWritesThrough(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3, Steady: true})
+	leader, follower := c.AwaitLeader(), c.Members()[0]
+	c.Delay(follower, leader, 50*time.Millisecond)
+	server.Pando(t, clitest.At(leader.Endpoint, "--v3 set /k v")...)
+	var keys []string
+	for i := range 20_000 {
+		keys = append(keys, fmt.Sprintf("/k%05d", i))
+	}
+	file := clitest.Saved(t, "roles: {wide: {v3: {read: ["+strings.Join(keys, ", ")+"]}}}")
+	running := clitest.Launch(t, clitest.At(leader.Endpoint, "--no-sync auth import "+file)...)
+	server.Eventually(t, "the import has begun", func() error {
+		_, _, err := clitest.Try(t, leader.Endpoint, "--v3 role get wide")
+		return err
+	})
+	for range 3 {
+		server.Put(t, follower.Endpoint, "/k", "v")
+	}
+	if !running.Running() {
+		t.Errorf("the writes have waited for the end of the import: %.200s", running.Log())
+	}
+	running.Kill()
 }
 
 func TestBadFilesAreRefused(t *testing.T) {
