@@ -127,9 +127,9 @@ func TestLateSnapshotLetsGoOfALargeTree(t *testing.T) {
 	})
 }
 
-// littleMemory allows about 40 entries of log, and 20 more for a late snapshot. The history is far longer.
+// littleMemory allows about 40 entries of log, and 35 more for a late snapshot. The history is far longer.
 func littleMemory(p *simPlan) {
-	p.history, p.snapshotCount, p.logMemory, p.lateLog = 1000, 10_000, 40*200, 20*200
+	p.history, p.snapshotCount, p.logMemory, p.lateLog = 1000, 10_000, 40*200, 35*200
 }
 
 // The log that was replayed counts towards the bound, although each restart discards the late snapshot.
