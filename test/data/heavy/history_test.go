@@ -1,0 +1,164 @@
+//go:build long
+
+package heavy
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pando/test/harness/bucket"
+	"pando/test/harness/cluster"
+	"pando/test/harness/must"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+	"pando/test/harness/server/content"
+)
+
+// filled starts a server, and writes until its first snapshot has been written and the second waits.
+func filled(t *testing.T, args ...string) (*server.Server, *writes) {
+	t.Helper()
+	s, w := server.Start(t, server.Options{Args: slices.Concat(flags, args)}), &writes{}
+	w.add(t, s.Endpoint, untilWritten)
+	awaitLightSnapshots(t, s.Dir, 1)
+	return s, w
+}
+
+func restart(t *testing.T, s *server.Server) *server.Server {
+	t.Helper()
+	s.Kill()
+	return server.Start(t, server.Options{Dir: s.Dir, Args: flags})
+}
+
+func TestHistorySurvivesAKillAndADamagedSnapshot(t *testing.T) {
+	s, w := filled(t)
+	s = restart(t, s)
+	w.expectHistory(t, s.Endpoint)
+
+	w.add(t, s.Endpoint, history+50)
+	newest := awaitLightSnapshots(t, s.Dir, 2)
+	s.Kill()
+	must.Succeed(t, os.Truncate(newest, 100))
+	s = restart(t, s)
+	s.Said(t, "set aside a snapshot that cannot be read")
+	w.expectHistory(t, s.Endpoint)
+}
+
+// The v3 database is ahead of a late snapshot, so the start replays v3's writes from their records.
+func TestHistoryOfASharedDirectorySurvivesAKill(t *testing.T) {
+	s, w := server.Start(t, server.Options{Args: flags}), &writes{}
+	server.Pando(t, "--endpoints", s.Endpoint, "share", "/dir")
+	v3 := content.Connect(t, s.Endpoint)
+	for w.count < untilWritten {
+		w.add(t, s.Endpoint, 100)
+		_, err := v3.Put(server.Context(t), "/dir/0", value(-w.count))
+		must.Succeed(t, err)
+		w.note(server.Do(t, s.Endpoint, "GET", "/v2/keys/dir/0").Node.ModifiedIndex, -w.count)
+	}
+	awaitLightSnapshots(t, s.Dir, 1)
+	s = restart(t, s)
+	w.expectHistory(t, s.Endpoint)
+	got, err := content.Connect(t, s.Endpoint).Get(server.Context(t), "/dir/0")
+	must.Succeed(t, err)
+	if len(got.Kvs) != 1 || string(got.Kvs[0].Value) != value(-w.count) {
+		t.Errorf("v3 has %.100v", got.Kvs)
+	}
+}
+
+// A restarted leader has only the log after its snapshot in memory. So the follower gets that snapshot,
+// which lacks the events, and then the log.
+func TestReturningFollowerGetsTheHistory(t *testing.T) {
+	c, w := cluster.Start(t, cluster.Options{Size: 3, Direct: true, Args: flags}), &writes{}
+	leader := c.AwaitLeader()
+	away := c.Without(leader)[0]
+	away.Kill()
+	w.add(t, leader.Endpoint, untilWritten)
+	others := c.Without(away)
+	for _, m := range others {
+		awaitLightSnapshots(t, m.Dir, 1)
+		m.Kill()
+	}
+	for _, m := range others {
+		m.Launch()
+	}
+	c.AwaitReady(others...)
+	away.Start()
+	away.AwaitLog("installed a snapshot")
+	c.Settle()
+	w.expectHistory(t, away.Endpoint)
+}
+
+// restored starts a server from a backup, with the smallest jump of its indexes.
+func restored(t *testing.T, source ...string) *server.Server {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "data")
+	server.Pando(t, append([]string{"restore", "--data-dir", dir, "--bump-index=0"}, source...)...)
+	return server.Start(t, server.Options{Dir: dir, Args: flags})
+}
+
+func TestHistorySurvivesARestoreFromAFile(t *testing.T) {
+	s, w := filled(t)
+	file := filepath.Join(t.TempDir(), "backup")
+	server.Pando(t, "--endpoints", s.Endpoint, "--timeout=1m", "backup", file)
+	s.Kill()
+	w.expectHistory(t, restored(t, file).Endpoint)
+}
+
+// A bucket may lack the last writes, so the indexes always jump, and watchers have to read again.
+func TestRestoreFromABucketHasTheLastValues(t *testing.T) {
+	b := bucket.Start(t)
+	s, w := filled(t, b.Flags()...)
+	now := float64(time.Now().UnixMicro()) / 1e6
+	server.Until(t, "an upload", func() bool {
+		return server.Metric(t, s.Endpoint, "pando_offsite_last_success_timestamp_seconds") > now
+	})
+	const all = "/v2/keys/dir?sorted=true"
+	want := server.Do(t, s.Endpoint, "GET", all).Node
+	s.Kill()
+	s = restored(t, b.URL, "--backup-key", b.Key)
+	if got := server.Do(t, s.Endpoint, "GET", all).Node; len(want.Nodes) == 0 || !reflect.DeepEqual(got, want) {
+		t.Errorf("the keys are %.100v, want %.100v", got, want)
+	}
+	if a := server.Do(t, s.Endpoint, "GET", fmt.Sprint("/v2/keys/dir?wait=true&recursive=true&waitIndex=", w.last)); a.ErrorCode != 401 {
+		t.Errorf("a watch from before the restore gets %.200v", a)
+	}
+}
+
+func TestEtcdAndTheLastReleaseRebuildTheHistory(t *testing.T) {
+	const etcd = "/usr/bin/etcd"
+	need.Test(t, need.Program(etcd))
+	s, w := server.Start(t, server.Options{Args: flags}), &writes{}
+	_, err := content.Connect(t, s.Endpoint).Put(server.Context(t), "k", "etcd needs a database beside a snapshot")
+	must.Succeed(t, err)
+	w.add(t, s.Endpoint, untilWritten)
+	awaitLightSnapshots(t, s.Dir, 1)
+	must.Succeed(t, s.Stop())
+	for name, binary := range map[string]func(testing.TB) string{
+		"etcd": func(testing.TB) string { return etcd }, "last release": server.LastRelease,
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "data")
+			must.Succeed(t, os.CopyFS(dir, os.DirFS(s.Dir)))
+			w.expectHistory(t, server.Start(t, server.Options{Binary: binary(t), Dir: dir, Args: []string{"--enable-v2"}}).Endpoint)
+		})
+	}
+}
+
+// The waiting image would keep the deleted values in memory, however long nothing else is written.
+func TestDeletionOfALargeDirectoryEndsTheWait(t *testing.T) {
+	const large, keys = 1_000_000, 30
+	s := server.Start(t, server.Options{Args: []string{"--snapshot-count=30", "--event-history-bytes=20000000", "--memory-limit=2048"}})
+	for i := range keys {
+		server.Put(t, s.Endpoint, fmt.Sprint("/dir/", i), strings.Repeat("v", large))
+	}
+	if names, _ := filepath.Glob(filepath.Join(s.Dir, "member", "snap", "*.snap")); len(names) > 0 {
+		t.Fatalf("%s did not wait", names)
+	}
+	server.Do(t, s.Endpoint, "DELETE", "/v2/keys/dir?recursive=true")
+	s.AwaitLog(t, "snapshot written")
+}
