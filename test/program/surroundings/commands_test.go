@@ -166,7 +166,8 @@ func TestCommands(t *testing.T) {
 			expected[tr.name] = got
 		})
 	})
-	inEach(t, func(p *place) {
+	inCI := []string{"balancer", "gateway with a page", "Compose", "etcd's gRPC proxy"}
+	inEach(t, inCI, func(p *place) {
 		p.runCommands(all, func(tr *trial, got outcome) {
 			want, known := expected[tr.name]
 			if !known {

@@ -11,5 +11,6 @@
 // TestLibraries sends the README's requests with the headers in testdata/libraries.txtar.
 // TestRestore restores the cluster behind each surrounding while commands follow it.
 //
-// CI runs the surroundings without the mark full, and leaves out the commands user, role and auth.
+// Without the tag full, as in CI, each test runs in a few surroundings, and the commands user, role
+// and auth are left out.
 package surroundings

@@ -43,7 +43,7 @@ func TestLibraries(t *testing.T) {
 	libraries, err := txtar.ParseFile("testdata/libraries.txtar")
 	must.Succeed(t, err)
 	serveNames(t)
-	inEach(t, func(p *place) {
+	inEach(t, []string{"Compose"}, func(p *place) {
 		if p.lacks&v2API != 0 {
 			return
 		}

@@ -19,7 +19,7 @@ import (
 // cluster ID tells of it.
 func TestRestore(t *testing.T) {
 	serveNames(t)
-	inEach(t, func(p *place) {
+	inEach(t, []string{"etcd's gRPC proxy", "failing search domain"}, func(p *place) {
 		if p.restore == nil {
 			return
 		}

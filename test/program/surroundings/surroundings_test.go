@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +38,6 @@ type surrounding struct {
 	build func(*place) // starts the servers
 	lacks feature
 	warns *regexp.Regexp // matches each warning that a command may add there
-	full  bool           // CI leaves it to `make test-long`
 }
 
 // direct is the surrounding with which the others are compared.
@@ -46,15 +46,15 @@ var direct = surrounding{name: "direct", build: (*place).startPando}
 var surroundings = []surrounding{
 	{name: "balancer", build: balancer, warns: unknownSharing},
 	{name: "gateway with a page", build: narrowGateway(loginPage), lacks: beyondKeys, warns: unknownSharing},
-	{name: "gateway with 302", build: narrowGateway("return 302 /login;"), lacks: beyondKeys, warns: unknownSharing, full: true},
-	{name: "gateway with 503", build: narrowGateway("return 503;"), lacks: beyondKeys, warns: unknownSharing, full: true},
+	{name: "gateway with 302", build: narrowGateway("return 302 /login;"), lacks: beyondKeys, warns: unknownSharing},
+	{name: "gateway with 503", build: narrowGateway("return 503;"), lacks: beyondKeys, warns: unknownSharing},
 	{name: "Compose", build: compose, lacks: memberAccess},
-	{name: "Pando's proxy", build: v2Proxy("", "on"), full: true},
-	{name: "Pando's read-only proxy", build: v2Proxy("", "readonly"), lacks: writeAccess, full: true},
-	{name: "etcd's proxy", build: v2Proxy("etcd", "on"), lacks: v3API, full: true},
+	{name: "Pando's proxy", build: v2Proxy("", "on")},
+	{name: "Pando's read-only proxy", build: v2Proxy("", "readonly"), lacks: writeAccess},
+	{name: "etcd's proxy", build: v2Proxy("etcd", "on"), lacks: v3API},
 	{name: "etcd's gRPC proxy", build: etcdProxy("grpc-proxy"), lacks: allHTTP, warns: unknownSharing},
-	{name: "etcd's gateway", build: etcdProxy("gateway"), full: true},
-	{name: "etcd", build: etcd, lacks: pandoRoutes, warns: aboutEtcd, full: true},
+	{name: "etcd's gateway", build: etcdProxy("gateway")},
+	{name: "etcd", build: etcd, lacks: pandoRoutes, warns: aboutEtcd},
 	{name: "failing search domain", build: failingSearchDomain},
 }
 
@@ -175,11 +175,16 @@ func (s surrounding) start(t *testing.T) *place {
 	return p
 }
 
-// inEach runs a test in all surroundings, side by side.
-func inEach(t *testing.T, test func(*place)) {
+// inEach runs a test in all surroundings, side by side. CI has time only for those that are named.
+func inEach(t *testing.T, inCI []string, test func(*place)) {
 	need.Test(t, need.Program("etcd", "nginx"))
+	for _, name := range inCI {
+		if !slices.ContainsFunc(surroundings, func(s surrounding) bool { return s.name == name }) {
+			t.Fatalf("no surrounding has the name %q", name)
+		}
+	}
 	for _, s := range surroundings {
-		if s.full && !need.IsFull() {
+		if !need.IsFull() && !slices.Contains(inCI, s.name) {
 			continue
 		}
 		t.Run(s.name, func(t *testing.T) {
