@@ -105,10 +105,14 @@ func TestCAAlone(t *testing.T) {
 	g.demandsCertificates(a)
 	b := g.addLearner(a, g.pando)
 	g.demandsCertificates(b)
+	// The ports respond before a member has started, and `migrate finish` waits only briefly for that.
+	const started = "ready to serve client requests"
+	b.AwaitLog(started)
 	g.promote(b, a)
 	g.exchange(a, g.pando)
 	g.demandsCertificates(a)
-	run(t, 0, "migrate finish --endpoints "+a.Endpoint+flags, "No live move")
+	a.AwaitLog(started)
+	run(t, 0, "migrate finish --endpoints "+a.Endpoint+flags, "has finished the move")
 	g.exchange(b, g.pando)
 	g.demandsCertificates(b)
 }
