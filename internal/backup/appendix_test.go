@@ -65,7 +65,7 @@ func TestSnapshotHasBothAPIs(t *testing.T) {
 	refused(t, "does not match", "restore", file, "--data-dir", newPath(t))
 }
 
-// etcd's restore keeps only v3. Pando takes the result over once etcd has served it, but not before.
+// etcd's restore keeps only v3. Pando accepts the result once etcd has served it, but not before.
 func TestEtcdRestoresASnapshotOfBothAPIs(t *testing.T) {
 	need.Long(t)
 	need.Test(t, need.Program("etcd", "etcdctl"))
@@ -77,7 +77,11 @@ func TestEtcdRestoresASnapshotOfBothAPIs(t *testing.T) {
 	server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", o.Dir,
 		"--initial-cluster", "default=http://"+o.Peer, "--initial-advertise-peer-urls", "http://"+o.Peer)
 	before := server.Checksums(t, o.Dir+"/member")
-	server.Launch(t, o).Exits(t, 1, "pando restore FILE")
+	const advice = "pando restore FILE"
+	server.Launch(t, o).Exits(t, 1, advice)
+	refused(t, advice, "restore", o.Dir, "--data-dir", newPath(t))
+	refused(t, advice, "backup", "--data-dir", o.Dir, "--backup-dir", newPath(t))
+	refused(t, advice, "migrate", "check", "--data-dir", o.Dir)
 	if !maps.Equal(before, server.Checksums(t, o.Dir+"/member")) {
 		t.Error("the refusal has changed the directory")
 	}
@@ -88,6 +92,7 @@ func TestEtcdRestoresASnapshotOfBothAPIs(t *testing.T) {
 	want = readBoth(t, etcd)
 	_ = etcd.Stop() // etcd ends by the signal
 	want.inspectedIn(t, o.Dir+"/member/snap/db")
+	pando(t, "restore", o.Dir, "--data-dir", newPath(t))
 	o.Binary = ""
 	want.servedBy(t, o)
 }

@@ -1,13 +1,17 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 
+	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 	"pando/internal/member/verdict"
 	"pando/raft/recovery"
 	"pando/raft/wal"
@@ -26,7 +30,7 @@ func (d Directory) Copy(to Directory) error {
 	if to.WALDir != "" {
 		return errors.New("a copy contains its log: omit --backup-wal-dir, and move member/wal afterwards")
 	}
-	if err := d.refuseQuarantined(); err != nil {
+	if err := cmp.Or(d.refuseQuarantined(), d.RefuseHalfRestored()); err != nil {
 		return err
 	}
 	md := wal.Metadata{NodeID: rand.Uint64(), ClusterID: rand.Uint64()}
@@ -36,6 +40,18 @@ func (d Directory) Copy(to Directory) error {
 		err = errors.Join(err, os.RemoveAll(recovery.Staging(to.DataDir)))
 	}
 	return err
+}
+
+// RefuseHalfRestored refuses a directory that etcd's tools have restored from a snapshot of both APIs,
+// because they keep only v3. Once etcd has served the directory, it may have the only copy of newer keys.
+func (d Directory) RefuseHalfRestored() error {
+	last, err := wal.LastCommitted(fsys.OS, cmp.Or(d.WALDir, datadir.InMember(d.DataDir, datadir.WAL)), math.MaxUint64)
+	hadLeader := last.Term > 1 // a restore writes its entries in term 1
+	if err != nil || hadLeader || !hasAppendix(datadir.InMember(d.DataDir, datadir.Snap, datadir.Database)) {
+		return nil
+	}
+	return errors.New("etcd's tools have restored the data from a snapshot that has v2 keys too, and have left those keys out. " +
+		"Restore the snapshot into an empty directory with `pando restore FILE --data-dir DIR`")
 }
 
 func (d Directory) refuseQuarantined() error {

@@ -182,9 +182,9 @@ func copyDatabase(name string, size int64, m snapshot.Meta) func(file string) er
 	}
 }
 
-// HasAppendix reports whether the v2 half of a snapshot follows a server's database, as it does when
+// hasAppendix reports whether the v2 half of a snapshot follows a server's database, as it does when
 // etcd's tools have restored that snapshot. A database that cannot be read has none.
-func HasAppendix(database string) (has bool) {
+func hasAppendix(database string) (has bool) {
 	found, err := v3db.Survey(database, func(string, int) {})
 	if err == nil {
 		err = withFile(database, func(file *os.File, _ int64) (err error) {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +25,7 @@ var restoreFlags = strings.NewReplacer("Start with", "Restore with", "--wal-dir"
 // writeBackup writes the backup that a stopped member would send once it had applied its whole log.
 // scratch is a directory that it makes and removes.
 func (d Directory) writeBackup(to io.Writer, scratch string) (err error) {
-	if err := d.refuseQuarantined(); err != nil {
+	if err := cmp.Or(d.refuseQuarantined(), d.RefuseHalfRestored()); err != nil {
 		return err
 	}
 	defer os.RemoveAll(scratch)

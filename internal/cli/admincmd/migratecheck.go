@@ -154,6 +154,10 @@ func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 		facts.Add(facts.Self().Name, fmt.Sprintf("would not start on %s: %v", dir.DataDir, err), remedy)
 		return
 	}
+	if err := dir.RefuseHalfRestored(); err != nil {
+		problem, remedy, _ := strings.Cut(err.Error(), ". ")
+		facts.Add(facts.Self().Name, fmt.Sprintf("would not start on %s: %s", dir.DataDir, problem), remedy)
+	}
 	facts.V2Keys = facts.V2Keys || found.Keys > 0
 	if found.V3 != nil {
 		facts.V3Leases, facts.LeasesUnknown = facts.V3Leases || found.V3.Leases > 0, false

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,8 +22,8 @@ import (
 // beforeTakeOver asks the other members what they run, before etcd's directory is touched. A database
 // or log that cannot be read is left to the takeover, which says why.
 func (s *Start) beforeTakeOver(ctx context.Context, n Network, database string) error {
-	if err := s.refuseHalfRestored(database); err != nil {
-		return err
+	if err := (backup.Directory{DataDir: s.Config.DataDir, WALDir: s.Config.WALDir}).RefuseHalfRestored(); err != nil {
+		return fmt.Errorf("%w: %s: %w", recovery.ErrDataDir, s.Config.DataDir, err)
 	}
 	members, auth, err := v3db.StoredMembers(database)
 	if err != nil || s.Config.ForceNewCluster {
@@ -44,18 +43,6 @@ func (s *Start) beforeTakeOver(ctx context.Context, n Network, database string) 
 		start.Others = slices.Delete(members, self, self+1)
 	}
 	return cmp.Or(n.Etcd3.Survey(ctx, start), ctx.Err())
-}
-
-// refuseHalfRestored refuses a directory that etcd's tools have restored from a snapshot of both APIs,
-// because they keep only v3. Once etcd has served the directory, it may have the only copy of newer keys.
-func (s *Start) refuseHalfRestored(database string) error {
-	last, err := wal.LastCommitted(s.disk, s.Config.WALDir, math.MaxUint64)
-	hadLeader := last.Term > 1 // a restore writes its entries in term 1
-	if err != nil || hadLeader || !backup.HasAppendix(database) {
-		return nil
-	}
-	return fmt.Errorf("%w: etcd's tools have restored %s from a snapshot that has v2 keys too, and have left those keys out. "+
-		"Restore the snapshot into an empty directory with `pando restore FILE --data-dir DIR`", recovery.ErrDataDir, s.Config.DataDir)
 }
 
 // refuseV2InV3 refuses to take over a directory in which etcd has kept its v2 keys as v3 keys:
