@@ -54,7 +54,7 @@ func startStranger(t *testing.T, r strangerResponse, reached func()) string {
 // sampleWords turns the words in a command's help into arguments. $S is the server.
 var sampleWords = strings.NewReplacer(
 	"[-- ETCD-FLAG ...]", "", "[-- COMMAND ...]", "-- true", "COMMAND ...", "true",
-	"NAME[:PASSWORD]", "u:pw", "FILE|DIR|-", "-", "FILE|URL", "keys.json", "[FILE]", "keys.json",
+	"NAME[:PASSWORD]", "u:pw", "FILE|DIR|-", "-", "FILE|URL", "keys.json", "[FILE]", "keys.json", "FILE", "access.yaml",
 	"PEER-URL,...", "http://p:2380", "PEER-URL", "http://p:2380", "SOURCE DESTINATION", "$S/a $S/b",
 	"[", "", "]", "", "KEY", "/k", "VALUE", "v", "DIR", "/d", "FROM TO", "/a /b", "NAME", "n", "ID", "1f",
 )
@@ -106,6 +106,7 @@ func failsAtStranger(t *testing.T, response strangerResponse, line string) {
 	cmd := exec.CommandContext(ctx, server.Build(t), clitest.At(url, strings.ReplaceAll(line, "$S", url))...)
 	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader("pw\n")
 	must.Succeed(t, os.WriteFile(filepath.Join(cmd.Dir, "keys.json"), []byte(`{"a":"1"}`), 0o600))
+	must.Succeed(t, os.WriteFile(filepath.Join(cmd.Dir, "access.yaml"), []byte("users: {}"), 0o600))
 	out, _ := cmd.CombinedOutput() // the status is checked below
 	switch status := cmd.ProcessState.ExitCode(); {
 	case !reached.Load():
