@@ -20,6 +20,9 @@ type v2Replica struct {
 	refreshed time.Time
 	renewals  *keyspace.Window
 	inDoubt   int // the length of the last batch, if its outcome is unknown
+	// noTxn says that the destination has no transactions. Each further attempt would ask all of its
+	// members, and wait for a dead one. The next comparison clears noTxn.
+	noTxn bool
 
 	mu sync.Mutex // guards ttls, because several keys are renewed at a time
 	// ttls are the keys that go by themselves. A refresh at the source is no event, so they are
@@ -111,7 +114,7 @@ func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[keyspace.Write, 
 	if r.Once {
 		return r.V2.Write(ctx, writes, o)
 	}
-	r.inDoubt = 0
+	r.inDoubt, r.noTxn = 0, false
 	tracking := o
 	tracking.Done = func(w keyspace.Write, err error) error {
 		if !w.Remove && w.TTL > 0 {

@@ -44,7 +44,7 @@ func (r *v2Replica) concernsDirectory(w keyspace.Write) bool {
 
 // repeatBatch reads the keys of some events in one transaction, and writes the events in another.
 func (r *v2Replica) repeatBatch(ctx context.Context, batch []keyspace.Write) (written int, err error) {
-	if len(batch) == 1 {
+	if len(batch) == 1 || r.noTxn {
 		r.inDoubt = 0
 		return r.repeatSingly(ctx, batch)
 	}
@@ -59,6 +59,7 @@ func (r *v2Replica) repeatBatch(ctx context.Context, batch []keyspace.Write) (wr
 	case keyspace.IsTooLarge(err):
 		return r.repeatHalves(ctx, batch)
 	case err != nil: // etcd has no transactions, and a gateway may respond with anything
+		r.noTxn = errors.Is(err, client.ErrNoTxn)
 		return r.repeatSingly(ctx, batch)
 	}
 	events := batch
@@ -72,6 +73,7 @@ func (r *v2Replica) repeatBatch(ctx context.Context, batch []keyspace.Write) (wr
 	err = r.writeOps(ctx, opsFor(events, there))
 	switch {
 	case errors.Is(err, client.ErrNoTxn): // a member runs etcd
+		r.noTxn = true
 		return r.repeatSingly(ctx, batch)
 	case client.IsRefusal(err): // one expired key fails the whole transaction
 		return r.repeatHalves(ctx, batch)

@@ -96,6 +96,30 @@ func TestAV2MirrorWritesEveryValueInOrder(t *testing.T) {
 	}
 }
 
+// The question goes to every member of an etcd, so a dead member would hold up each batch.
+func TestAV2MirrorAsksEtcdForTransactionsOnce(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	var asked atomic.Int32
+	etcd := clitest.Intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/v2/txn" {
+			return false
+		}
+		asked.Add(1)
+		http.NotFound(w, r)
+		return true
+	})
+	server.Put(t, s.Endpoint, "/c/first", "")
+	clitest.Launch(t, "--no-sync", "mirror", s.Endpoint+"/c", etcd+"/copy").AwaitLog(t, "1 created")
+	for range 2 {
+		burst(t, s)
+		clitest.Run(t, s, "get --wait /copy/end", "rm /copy/end")
+	}
+	if got := asked.Load(); got != 1 {
+		t.Errorf("the mirror has sent %d transactions, want 1", got)
+	}
+}
+
 func TestAV3MirrorKeepsTransactionsWhole(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
