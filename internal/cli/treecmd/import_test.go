@@ -122,6 +122,8 @@ func TestImportPutsNoQueueIntoAYoungerCluster(t *testing.T) {
 	waiter := clitest.Saved(t, `[{"key": "/lock/00000000000000000900", "value": "", "ttl": 60}]`)
 	clitest.Run(t, s, "import "+waiter)
 
+	clitest.Run(t, s, "import --to /log "+clitest.Saved(t, `{"01799000000000000000": "named after a time"}`))
+
 	// These writes take the index past their own names.
 	first := server.Put(t, s.Endpoint, "/k", "").Index
 	var jobs []string

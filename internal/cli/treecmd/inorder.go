@@ -10,8 +10,12 @@ import (
 	"pando/internal/cli/keyspace"
 )
 
-// inOrderDigits is the length of a name that the v2 API has made of its index.
-const inOrderDigits = 20
+const (
+	// inOrderDigits is the length of a name that the v2 API has made of its index.
+	inOrderDigits = 20
+	// maxInOrderIndex tells an index from a padded time in milliseconds or a finer unit.
+	maxInOrderIndex = 1e12
+)
 
 // inOrderKey is the key with the highest index in its name, among the keys that were noted.
 type inOrderKey struct {
@@ -92,5 +96,8 @@ func indexInName(key string) uint64 {
 		return 0
 	}
 	index, _ := strconv.ParseUint(name, 10, 64)
+	if index > maxInOrderIndex {
+		return 0
+	}
 	return index
 }
