@@ -52,13 +52,13 @@ func (v *V2) Read(ctx context.Context, dir string, o ReadOptions) (*Listing, err
 		return v.readShared(ctx, dir, o)
 	}
 	l, _, err := v.list(ctx, dir, o, false)
-	isEtcd := !v.toldOfShares.Load()
+	mayBeEtcd := !v.toldOfShares.Load() // or a gateway has said 404
 	switch {
 	case err != nil: // it names the real cause
 	case unknown != nil:
 		v.Warn(unknown.Error())
-	case isEtcd && o.Hidden && l.Node.Dir:
-		v.Warn("without any names that begin with _, which etcd cannot list. " +
+	case mayBeEtcd && o.Hidden && l.Node.Dir:
+		v.Warn("if the server is etcd, this lacks the names that begin with _, which etcd cannot list. " +
 			"To get them, use `pando restore DIR` with a copy of etcd's data directory")
 	}
 	return l, err

@@ -157,8 +157,11 @@ func (s *Session) Remote(text string) (c *client.Client, dir string, err error) 
 
 // cutsPassword reports whether the slash before dir seems to lie in a URL's password.
 func cutsPassword(endpoint, dir string) bool {
-	if !strings.Contains(endpoint, "://") || !strings.Contains(dir, "@") {
+	if !strings.Contains(dir, "@") {
 		return false
+	}
+	if !strings.Contains(endpoint, "://") {
+		endpoint = "http://" + endpoint
 	}
 	_, err := url.Parse(endpoint)
 	return err != nil

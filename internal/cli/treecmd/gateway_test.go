@@ -60,4 +60,23 @@ func TestAMirrorsDirectoryMayHaveAnAtSign(t *testing.T) {
 	if got := clitest.Run(t, s, "get /copy@2/k"); got != "1\n" {
 		t.Errorf("the copy has %q, want the value", got)
 	}
+	clitest.Says(t, 4, []string{"mirror", "--once", "root:se/cret@" + address, s.Endpoint}, "percent-encode")
+}
+
+// A gateway's 404 looks like that of etcd, so the warning must not claim that names are missing.
+func TestAnExportBehindAGatewayThatSays404(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "set /a/_hidden 1")
+	gateway := clitest.Intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+		if !strings.HasPrefix(r.URL.Path, "/v2/past") {
+			return false
+		}
+		http.NotFound(w, r)
+		return true
+	})
+	out, said, err := clitest.Try(t, gateway, "--no-sync export /a")
+	if err != nil || !strings.Contains(out, "/a/_hidden") || !strings.Contains(said, "if the server is etcd") {
+		t.Errorf("export: %v\n%s%s\nwant the hidden key, and a warning only about etcd", err, out, said)
+	}
 }
