@@ -41,6 +41,7 @@ func TestOnlyAnExportPrunesHiddenKeys(t *testing.T) {
 	clitest.Run(t, s, "set /app/_lock held", "import --prune --to /app "+commented)
 	wantKeys(t, s, "", map[string]bool{"/app/_lock": true, "/app/gone/_lock": true, "/app/gone/k": false})
 	clitest.Says(t, 0, clitest.At(s.Endpoint, "import --atomic --prune --to /app "+commented), "0 removed")
+	refuses(t, s, "import --prune --to /app "+clitest.Saved(t, `{"a": {"b": 1}, "gone": 1}`), "spares /app/gone/_lock")
 
 	clitest.Run(t, s, "set /_ns/a 1", "set /_ns/b 1", "set /_ns/_lock 1", "import --prune --to /_ns "+commented)
 	wantKeys(t, s, "", map[string]bool{"/_ns/_lock": true, "/_ns/b": false})

@@ -3,6 +3,7 @@ package treecmd
 import (
 	"context"
 	"fmt"
+	"path"
 
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
@@ -36,6 +37,11 @@ func (i *importFlags) checkOutcome(ctx context.Context, con *console.Console, c 
 	if err := named.checkRoot(con, c); err != nil {
 		return err
 	}
+	if i.prune && !named.v3 {
+		if err := checkSpared(con, c); err != nil {
+			return err
+		}
+	}
 	if i.force {
 		return nil
 	}
@@ -61,6 +67,30 @@ func checkExpiries(con *console.Console, c comparison) error {
 		if stillExpires(p) {
 			return refusal("%s has the file's value, but expires only in the cluster. "+
 				"Make it permanent with pando set, or keep all existing keys with --if-absent", con.FormatKey(p.A.Key))
+		}
+	}
+	return nil
+}
+
+// checkSpared refuses to put a key in the place of a directory that has a key which pruning spares.
+func checkSpared(con *console.Console, c comparison) error {
+	replaced := map[string]bool{}
+	for p, err := range keyspace.Merge(c.have, c.want) {
+		if err != nil {
+			return err
+		}
+		ch, _ := c.changeOf(p)
+		if ch.swaps() && !ch.Dir && c.allows(ch) {
+			replaced[ch.Key] = true
+		}
+		if ch.sign != '-' || c.allows(ch) {
+			continue
+		}
+		for dir := path.Dir(ch.Key); dir != keyspace.Root; dir = path.Dir(dir) {
+			if replaced[dir] {
+				return refusal("the file makes %s a key, but --prune spares %s. Remove that first",
+					con.FormatKey(dir), con.FormatKey(ch.Key))
+			}
 		}
 	}
 	return nil
