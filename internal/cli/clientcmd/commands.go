@@ -1,6 +1,7 @@
 package clientcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -186,8 +187,8 @@ func adminCommands() []*command {
 	}
 }
 
-// localCommands are about this machine or this program. As the server does, they exit with status 2
-// after wrong usage, and with 1 after any other failure. etcdctl has none of them.
+// localCommands are about this machine or this program. As the server does, all but health exit
+// with status 2 after wrong usage, and with 1 after any other failure. etcdctl has none of them.
 func localCommands() []*command {
 	rows := []*command{
 		{name: "serve", also: []string{"server", "start", "run"}, about: "start a member; `pando [flags]` is the same", define: noFlags(misplacedServe),
@@ -212,7 +213,7 @@ func localCommands() []*command {
 			common: onThisMachine, onMember: true,
 			example: `eval "$(pando env)"`},
 		{name: "health", about: "check the server on this machine, or at --endpoints", more: localcmd.HealthHelp, define: noFlags(localcmd.Health),
-			serverFlags: true},
+			serverFlags: true, usageStatus: exit.StatusUsage}, // Docker reserves status 2 of a health check
 		{name: "bench", words: "WORKLOAD", choices: bench.Workloads(), about: "put load on a server and measure it", more: bench.Help(), define: localcmd.Bench, v3: true,
 			common:     commonFlags{only: append(loginFlags, "endpoints", "output"), why: "makes its own connections"},
 			mayBeEmpty: []string{"pid"}},
@@ -222,7 +223,7 @@ func localCommands() []*command {
 			common: commonFlags{only: []string{"help"}, why: "only prints text", afterAlias: true}},
 	}
 	for _, c := range rows {
-		c.local, c.long, c.usageStatus = true, true, exit.StatusBadLine
+		c.local, c.long, c.usageStatus = true, true, cmp.Or(c.usageStatus, exit.StatusBadLine)
 		if c.onMember {
 			c.rules = append(c.rules, excludes("--data-dir", "--name", "--config-file"))
 		}
@@ -262,7 +263,7 @@ func misplacedServe(context.Context, *session.Session, []string) error {
 // Row describes a command to the tests that cover every command.
 type Row struct {
 	Name, Words string // such as "member add" and "NAME PEER-URL"
-	Local       bool   // it is about this machine or this program, and exits with 2 after wrong usage
+	Local       bool   // it is about this machine or this program
 }
 
 // Rows returns the commands that the help lists.

@@ -78,7 +78,7 @@ func (c *command) run(ctx context.Context, s *session.Session, global *flags.Set
 func wrongUsage(con *console.Console, cmd *command, err error) int {
 	status := exit.StatusUsage
 	if cmd != nil && cmd.local {
-		status = exit.StatusBadLine
+		status = cmd.usageStatus
 	}
 	if con.JSON() && !con.Etcdctl {
 		con.Format.Fail(con.Err, "", console.Failure{Error: err.Error()})

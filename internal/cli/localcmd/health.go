@@ -45,7 +45,7 @@ func Health(ctx context.Context, s *session.Session, serverFlags []string) error
 	cfg, err := healthConfig(serverFlags)
 	if refusal, ok := errors.AsType[*config.ExitError](err); ok {
 		fmt.Fprint(s.Out, refusal.Stdout)
-		return &exit.Error{Status: refusal.Code, Text: refusal.Error()}
+		return &exit.Error{Status: min(refusal.Code, exit.StatusUsage), Text: refusal.Error()}
 	}
 	if len(serverFlags) == 0 && meansLocalMember(cfg) {
 		s.Timeout = healthPatience

@@ -18,7 +18,7 @@ var localArguments = map[string]string{
 }
 
 // TestSlipsInLocalCommands holds the commands about this machine to the law. Each slip has to end with
-// status 2, before the command has changed or started anything.
+// status 2 (1 for health), before the command has changed or started anything.
 func TestSlipsInLocalCommands(t *testing.T) {
 	t.Parallel()
 	m := managed.Start(t, 1)[0]
@@ -31,14 +31,15 @@ func TestSlipsInLocalCommands(t *testing.T) {
 			continue
 		}
 		line := strings.Fields(row.Name + " " + strings.ReplaceAll(localArguments[row.Name], "TOKEN", token))
+		want := 2
 		if row.Name == "health" { // without this flag, its words are the server's
-			line = append(line, "--endpoints", m.Endpoint)
+			line, want = append(line, "--endpoints", m.Endpoint), 1
 		}
 		for _, slip := range [][]string{{"surplus"}, {""}, {"--nosuch"}, {"--output", ""}, {"--output=json", "--output=simple"}} {
 			cmd := m.Command(t, slices.Concat(line, slip)...)
 			out, _ := cmd.CombinedOutput() // the status tells the outcome
-			if status := cmd.ProcessState.ExitCode(); status != 2 {
-				t.Errorf("pando %s %q: status %d, want 2\n%s", row.Name, slip, status, out)
+			if status := cmd.ProcessState.ExitCode(); status != want {
+				t.Errorf("pando %s %q: status %d, want %d\n%s", row.Name, slip, status, want, out)
 			}
 		}
 	}
