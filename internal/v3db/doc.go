@@ -62,6 +62,7 @@
 //	digest.go         hashes, by which members and backups are compared
 //	userstore.go      logins and passwords as etcd 3.4 and 3.5 apply them
 //	userrecords.go    users in the database
+//	allusers.go       all users and roles of one state
 //	revisions.go      garbled revisions in the file
 //	lifetimes.go      when simple tokens expire, also on a member that lags
 //	owners.go         the users of tokens that were checked a moment ago

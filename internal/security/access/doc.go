@@ -17,6 +17,7 @@
 //	enrolled.go  a self-managed cluster: its peer port, tokens for joining, revoked certificates
 //	forwarded.go says in the log why a proxy's certificate has not counted
 //	hosts.go     --host-whitelist
+//	origin.go    whether a browser sends a request for a page of another site
 //	takeover.go  restrictions that a cluster inherits from etcd 3
 //	defaults.go  restrictions with which a new cluster begins
 //
