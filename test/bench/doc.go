@@ -3,5 +3,6 @@
 //
 //	go test -run '^$' -bench . -benchtime 1x ./test/bench
 //
-// If PANDO_BENCH_ETCD names an etcd binary, the benchmarks of large v3 databases measure that etcd too.
+// If PANDO_BENCH_ETCD names an etcd binary, the benchmarks of large v3 databases, large PUTs and serial stages
+// measure that etcd too.
 package bench

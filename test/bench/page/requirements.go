@@ -49,6 +49,8 @@ var requirements = []requirement{
 	shareOf(record.Etcd34, "mixed", "cpu-us", 0.33, 0.22),
 	shareOf(record.Etcd34, "get", "cpu-us", 0.29, 0.20),
 	keptUp(record.Etcd34, "put", "cpu-us", 0.22),
+	shareOf(record.Etcd34, "wear", "large-device-bytes", 1.15, 1),
+	shareOf(record.Etcd34, "wear", "huge-device-bytes", 1.15, 1),
 	shareOf(record.Etcd34, "keys", "restart-us", 0.20, 0.10),
 	keptUp(record.Etcd37, "v3", "put-cpu-us", 0.50),
 	shareOf(record.Etcd37, "v3-ports", "put-cpu-us", 0.80, 0.50),
