@@ -210,6 +210,16 @@ func TestAnInterruptedImportAllowsNothingElse(t *testing.T) {
 	}
 }
 
+func TestANewRoleGivesNothingToTheUsersOfARemovedRole(t *testing.T) {
+	g, ctx := newRig(t), t.Context()
+	must.Succeed(t, g.v2.AddCertifiedUser(ctx, "", "ann", "team"))
+	file := policy.File{Roles: map[string]policy.Role{"team": {Read: somePrefixes}}}
+	must.Return(t)(g.Import(ctx, file, policy.ImportOptions{}))
+	if allowed := g.allowed(ctx); allowed != nil {
+		t.Errorf("the file names no user, but allows %q", allowed)
+	}
+}
+
 func TestARefusedImportChangesNothing(t *testing.T) {
 	g := newRig(t)
 	first, err := policy.ParseJSON([]byte(`{"roles":{"old":{}},"users":{"ann":["old"],"bob":["old"],"cy":["old"]}}`))

@@ -171,6 +171,10 @@ func (p *planner) isRemoved(role string) bool {
 	return known && !remains
 }
 
+// comesOrGoes reports whether the import adds or removes a role. A user whom the file does not name loses
+// such a role, because v2 keeps the name of a removed role, and revives it with the next role of that name.
+func (p *planner) comesOrGoes(role string) bool { return p.roleAfter[role] != p.has.hasRole(role) }
+
 func (p *planner) planUsers() error {
 	for name, has := range p.has.Users {
 		_, named := p.file.Users[name]
@@ -178,8 +182,8 @@ func (p *planner) planUsers() error {
 		case named, name == auth.RootName:
 		case p.o.Prune:
 			p.add(step{action: removeUser, name: name})
-		default: // v2 would keep the name of a removed role, and revive it with the next role of that name
-			p.changeRoles(name, has, slices.DeleteFunc(slices.Clone(has), p.isRemoved))
+		default:
+			p.changeRoles(name, has, slices.DeleteFunc(slices.Clone(has), p.comesOrGoes))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.file.Users)) {
