@@ -44,7 +44,7 @@ func TestLibraries(t *testing.T) {
 	must.Succeed(t, err)
 	serveNames(t)
 	inEach(t, []string{"Compose"}, func(p *place) {
-		if p.lacks&v2API != 0 {
+		if p.lacks&(v2API|writeAccess) != 0 {
 			return
 		}
 		for i, library := range libraries.Files {

@@ -20,7 +20,7 @@ import (
 func TestRestore(t *testing.T) {
 	serveNames(t)
 	inEach(t, []string{"etcd's gRPC proxy", "failing search domain"}, func(p *place) {
-		if p.restore == nil {
+		if p.restore == nil || p.lacks&writeAccess != 0 {
 			return
 		}
 		source := server.Start(p, server.Options{Args: serverFlags})
