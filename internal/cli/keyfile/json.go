@@ -44,7 +44,7 @@ func readJSON(original []byte) (values []*value, err error) {
 	for whole := json.NewDecoder(bytes.NewReader(text)); err == nil; {
 		begin := int(whole.InputOffset())
 		if err = whole.Decode(new(json.RawMessage)); err != nil && (err != io.EOF || begin == 0) {
-			return nil, explain(syntaxError(text, begin), "JSON", text)
+			return nil, explain(syntaxError(text, begin), text)
 		}
 	}
 	r := jsonReader{unread: bytes.NewBuffer(text), tokens: json.NewDecoder(bytes.NewReader(text)), line: 1}

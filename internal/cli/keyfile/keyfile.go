@@ -128,23 +128,21 @@ func read(text []byte, origin string) (*File, error) {
 		return nil, errors.New("nothing in it")
 	}
 	line, rest := text[found[2]:found[3]], text[found[2]:]
-	var tree *value
-	var err error
+	format, readTree := "TOML", readTOML
 	switch {
 	case origin != "":
-		tree, err = readYAML(text)
+		format, readTree = "YAML", readYAML
 	case tomlTable().Match(line) && !json.Valid(rest):
-		tree, err = readTOML(text)
 	case jsonComment().Match(line), (line[0] == '{' || line[0] == '[') && !yamlStart().Match(line):
-		return fromJSON(text)
+		f, err := fromJSON(text)
+		return f, namingFormat(err, "JSON")
 	case !tomlPair().Match(line) || yamlStart().Match(line):
-		tree, err = readYAML(text)
-	default:
-		tree, err = readTOML(text)
+		format, readTree = "YAML", readYAML
 	}
+	tree, err := readTree(text)
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, namingFormat(err, format)
 	case tree.kind == list:
 		return fromEntries(tree.elements)
 	case origin != "":

@@ -62,9 +62,8 @@ var causes = []cause{
 	{`[\x01-\x08\x0b\x0c\x0e-\x1f\x7f-\x{84}\x{86}-\x{9f}\x{fffe}\x{ffff}\x{200b}-\x{200f}\x{2060}\x{feff}]`, "an invisible character; remove it"},
 }
 
-// explain adds the likely cause to a library's error, which often names an earlier line. Without
-// a cause it names the format, which was only guessed.
-func explain(err error, format string, text []byte, more ...cause) error {
+// explain adds the likely cause to a library's error, which often names an earlier line.
+func explain(err error, text []byte, more ...cause) error {
 	if WithDepthLimit(err) == errTooDeep {
 		return errTooDeep
 	}
@@ -81,12 +80,22 @@ func explain(err error, format string, text []byte, more ...cause) error {
 			}
 		}
 	}
-	if found != "" {
+	switch {
+	case found != "":
 		return at(first+1, "there is %s (%s)", found, message)
+	case named == 0: // the YAML library does not name the first line
+		return unexplained{at(1, "%s", message)}
 	}
-	message += "; the file was read as " + format + ", and has to be JSON, YAML or TOML"
-	if named == 0 { // the YAML library does not name the first line
-		return at(1, "%s", message)
+	return unexplained{errors.New(message)}
+}
+
+// unexplained is a syntax error without a likely cause. The file may be in quite another format.
+type unexplained struct{ error }
+
+// namingFormat adds the format that was guessed to an unexplained error. It returns any other err as it is.
+func namingFormat(err error, format string) error {
+	if _, ok := errors.AsType[unexplained](err); !ok {
+		return err
 	}
-	return errors.New(message)
+	return fmt.Errorf("%w; the file was read as %s, and has to be JSON, YAML or TOML", err, format)
 }

@@ -23,7 +23,7 @@ func readTOML(text []byte) (*value, error) {
 		return nil, err
 	}
 	if _, err := toml.Decode(string(text), new(map[string]any)); err != nil {
-		return nil, explain(err, "TOML", text)
+		return nil, explain(err, text)
 	}
 	mark := rand.Text()
 	var tree map[string]any

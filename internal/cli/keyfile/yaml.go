@@ -75,9 +75,9 @@ func (r *yamlReader) read(text []byte) (*value, error) {
 func explainYAML(err error, text []byte) error {
 	if rest, is := strings.CutPrefix(err.Error(), "yaml: unknown anchor '"); is { // this error has no line
 		anchor, _, _ := strings.Cut(rest, "'")
-		return explain(err, "YAML", text, cause{`\*` + regexp.QuoteMeta(anchor), "a * before a name that no & has defined; put the value into quotes"})
+		return explain(err, text, cause{`\*` + regexp.QuoteMeta(anchor), "a * before a name that no & has defined; put the value into quotes"})
 	}
-	return explain(err, "YAML", text, cause{`^ *\t`, "a tab; YAML is indented with spaces"})
+	return explain(err, text, cause{`^ *\t`, "a tab; YAML is indented with spaces"})
 }
 
 // What aliases add to a file is bounded: a few lines of them can stand for billions of values.
