@@ -11,9 +11,9 @@ journey({ clientCertificates, ignoreHTTPSErrors: true }, async (page, url) => {
   const { dialog, click, go, sees, hasTop } = userOf(page, url);
   for (const [home, top] of [['', '/app'], ['v3', '/app/']]) {
     await go(home);
-    await hasTop([top]);
+    await hasTop(['/_locks' + top, top]);
     await page.reload();
-    await hasTop([top]);
+    await hasTop(['/_locks' + top, top]);
     await sees(/^live$/);
     assert.equal(await dialog.count(), 0);
     await click('New key');

@@ -16,8 +16,9 @@ async function undo({ page, v3, dialog, click, unfold, confirm }, { Dir, Before 
   await click(`Undo ${v3 ? 'revision' : 'index'} ${Before}:`);
   await dialog.waitFor();
   for (const choice of await dialog.getByLabel(v3 ? Dir + '/*' : Dir, { exact: true }).all()) await choice.check();
-  await confirm(/^Undo of /);
-  return !/\d of \d/.test(await page.getByText(/^Undo of /).innerText());
+  const outcome = /changes? (was|were) made/;
+  await confirm(outcome);
+  return !/\d of \d/.test(await page.getByText(outcome).innerText());
 }
 
 // transfer copies or imports. It returns whether the preview has accepted that.

@@ -61,7 +61,7 @@ journey({}, async (page, url) => {
   // Who saves and goes on at once leaves no mark behind.
   let answer;
   const held = new Promise((resolve) => { answer = resolve; });
-  await page.route('**/v2/raw/odd/dos*', async (route) => {
+  await page.route('**/v2/keys/odd/dos*', async (route) => {
     if (route.request().method() === 'PUT') await held;
     await route.continue();
   });

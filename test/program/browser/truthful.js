@@ -91,7 +91,7 @@ async function keyEndsDuringAnEdit(actor) {
   await value.fill('mine');
   await other.remove('/timed');
   await sees('Saving makes it anew, without a TTL.');
-  await hold(page, /v2\/(raw|keys)\/timed\?prevExist|kv\/txn/, () => click('Save'), () => sees('Saving…'));
+  await hold(page, /keys\/timed\?prevExist|kv\/txn/, () => click('Save'), () => sees('Saving…'));
   await sees('Saved, without a TTL.');
 }
 
@@ -168,5 +168,20 @@ async function nameThatIsNotText({ page, url, dialog, value, show, shows, click,
   assert.equal((await get(url, '/latin/th%e9')).value, 'mine');
 }
 
+// A gateway passes on only the routes that the page of 1.13.0 needed.
+/** @param {Actor} actor */
+async function narrowGateway({ page, other, value, go, show, shows, click, sees }) {
+  await page.route(/v2\/(raw|access)/, (route) => route.fulfill({ contentType: 'text/html', body: '<p>Welcome' }));
+  await other.write('/gated', 'old');
+  await show('/gated');
+  await shows('old');
+  await value.fill('new');
+  await click('Save');
+  await sees('Saved.');
+  await go('access');
+  await sees('The other roles and users cannot be read. They need /v2/access');
+  await page.getByRole('row', { name: /anybody without a password/ }).waitFor();
+}
+
 runCases([undoEndsWithItsData, undoInTheHistory, outcomeCountsKeysThatExpire, keyEndsDuringAnEdit, largeValue,
-  exactNameComesFirst, importAtAnUnusedName], [undoBelowAKey, hiddenKeys, nameThatIsNotText]);
+  exactNameComesFirst, importAtAnUnusedName], [undoBelowAKey, hiddenKeys, nameThatIsNotText, narrowGateway]);

@@ -161,7 +161,7 @@ async function lostAnswers(user) {
 }
 
 journey({}, async (page) => {
-  await page.route(/\/txn|\/v2\/(raw|keys)(?!.*wait=)/, intercept);
+  await page.route(/\/txn|\/v2\/keys(?!.*wait=)/, intercept);
   for (const part of [renaming, renamingShared, changingTTL, lateSave, lostAnswers]) {
     await leave(page, url);
     await part(userOf(page, url));

@@ -19,6 +19,9 @@ import (
 //go:embed cases.txt
 var casesText string
 
+// lowLimit is the size of a request in the cases that are limited.
+const lowLimit = 512 << 10
+
 // Action is what a case asks of a command, or of the page.
 type Action struct {
 	Name    string // of the case
@@ -74,7 +77,7 @@ func Run(t *testing.T, api string, forPage bool, act func(endpoint string, actio
 	act(s.Endpoint, ordinary)
 
 	must.Succeed(t, s.Stop())
-	options.Args = []string{"--max-body-bytes=524288", "--max-request-bytes=524288"}
+	options.Args = []string{fmt.Sprint("--max-body-bytes=", lowLimit), fmt.Sprint("--max-request-bytes=", lowLimit)}
 	s = server.Start(t, options)
 	act(s.Endpoint, limited)
 

@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -17,7 +18,7 @@ type keys struct {
 	t        *testing.T
 	endpoint string
 	v3       bool
-	big      string
+	large    map[string]string // by their words
 }
 
 func newKeys(t *testing.T, endpoint, api string) *keys {
@@ -25,7 +26,9 @@ func newKeys(t *testing.T, endpoint, api string) *keys {
 	if api == "v3" {
 		size = 1 << 20
 	}
-	return &keys{t, endpoint, api == "v3", strings.Repeat("{}", size/2)}
+	return &keys{t, endpoint, api == "v3", map[string]string{
+		"BIG": strings.Repeat("{}", size/2), "HALF": strings.Repeat("{}", lowLimit/4),
+	}}
 }
 
 // response has the fields that the cases need of both APIs.
@@ -75,9 +78,7 @@ func (k *keys) change(dir, word string) int64 {
 	word, ttl, expires := strings.Cut(word, "~")
 	name, value, isKey := strings.Cut(word, "=")
 	key := dir + "/" + name
-	if value == "BIG" {
-		value = k.big
-	}
+	value = cmp.Or(k.large[value], value)
 	query := "?noValueOnSuccess=true"
 	if expires {
 		query += "&ttl=" + ttl
@@ -123,9 +124,12 @@ func (k *keys) words(dir string, nodes []node) []string {
 			n.Key = strings.ToLower((&url.URL{Path: string(n.Key64)}).EscapedPath())
 		}
 		name := strings.TrimPrefix(n.Key, dir+"/")
+		for word, value := range k.large {
+			if n.Value == value {
+				n.Value = word
+			}
+		}
 		switch {
-		case n.Value == k.big:
-			all = append(all, name+"=BIG"+ttlWord(n.TTL))
 		case !n.Dir:
 			all = append(all, name+"="+n.Value[:min(len(n.Value), 100)]+ttlWord(n.TTL))
 		case len(n.Nodes) == 0 || n.TTL > 0:

@@ -1,5 +1,5 @@
 // What the page asks of the v2 API: the same routes that every other client uses. v3/api.js has functions of the same names.
-import { forURL, toBytes, toName } from './escapes.js';
+import { asCharacters, forURL, toBytes, toName } from './escapes.js';
 import { base, hasDots, inside, title, top } from './names.js';
 
 export const version = 'v2';
@@ -81,7 +81,7 @@ export const holder = async () => (
   location.protocol === 'https:' ? (await request('/ui/holder.txt', {}, '')).text() : '');
 
 // codes are those of the keys API that the page tells apart.
-export const codes = { notFound: 100, compareFailed: 101, notADirectory: 104, exists: 105, historyCleared: 401 };
+export const codes = { notFound: 100, compareFailed: 101, notADirectory: 104, exists: 105, invalidForm: 210, historyCleared: 401 };
 
 /** @param {Failure} error */
 export const isAbsent = ({ code }) => code === codes.notFound || code === codes.notADirectory;
@@ -348,12 +348,23 @@ export async function read(key) {
 // shares lists the directories that belong to both APIs.
 export const shares = async (ask = request) => (await (await ask('/v2/shares')).json()).shares;
 
-// write stores a value, text or bytes. Without a ttl (in seconds) the key is permanent. The value is the
-// body, because a form would be up to three times as large, and so be refused where the value fits.
+const maxForm = 10 << 20; // the default of --max-body-bytes
+
+// write stores a value, text or bytes. Without a ttl (in seconds) the key is permanent. It sends a form,
+// because a gateway may pass on only /v2/keys. A form can have three times the size of its value, so a
+// value whose form is too large goes to /v2/raw.
 /** @type {Api['write']} */
 export async function write(key, value, conditions, ttl, signal) {
-  const url = urlOf(toBytes(key), { ...conditions, ttl: ttl || undefined, noValueOnSuccess: true }, '/v2/raw');
-  return { ...(await written(url, { method: 'PUT', body: value }, signal)).node, key };
+  const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
+  const query = { ...conditions, ttl: ttl || undefined };
+  const form = 'value=' + forURL(asCharacters(bytes));
+  const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
+  try {
+    if (form.length < maxForm) return { ...(await written(keyURL(key, query), { method: 'PUT', body: form, headers }, signal)).node, key };
+  } catch (error) {
+    if (error.code !== codes.invalidForm && error.status !== 413) throw error;
+  }
+  return { ...(await written(urlOf(toBytes(key), query, '/v2/raw'), { method: 'PUT', body: bytes }, signal)).node, key };
 }
 
 // transact makes all writes, or none.

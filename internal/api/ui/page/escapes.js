@@ -33,7 +33,11 @@ export const visibleName = (path) => visible(path).replace(doubtfulSpace, escape
 
 // asCharacters returns bytes in the form that this file takes.
 /** @param {Uint8Array} bytes */
-export const asCharacters = (bytes) => Array.from(bytes, (b) => String.fromCharCode(b)).join('');
+export function asCharacters(bytes) {
+  let all = '';
+  for (let at = 0; at < bytes.length; at += 8192) all += String.fromCharCode(...bytes.subarray(at, at + 8192));
+  return all;
+}
 
 /** @type {(part: string, raw?: string) => string} */
 const bytesOfPart = (part, raw) => (

@@ -254,6 +254,7 @@ function Tools({ api, tree, at, canWrite, make, showHidden }) {
 // nearest is the directory that a new key most likely belongs in.
 /** @param {Tree} tree @param {string} [key] */
 function nearest(tree, key) {
-  if (!key) return tree.roots.find(({ kind }) => kind === 'dir')?.key ?? tree.names.top;
-  return tree.find(key)?.dir ? key : tree.names.parent(key);
+  if (key) return tree.find(key)?.dir ? key : tree.names.parent(key);
+  const dirs = tree.roots.filter(({ kind }) => kind === 'dir').map((root) => root.key);
+  return dirs.find((dir) => !dir.startsWith('/_')) ?? dirs[0] ?? tree.names.top; // a team also has /_locks/TEAM
 }

@@ -10,11 +10,11 @@
 // writeIn returns what a request writes. A read has no keys.
 /** @type {(url: string, options: RequestInit) => Write} */
 function writeIn(url, { method, body = '', headers }) {
-  const text = body instanceof Uint8Array ? new TextDecoder().decode(body) : String(body);
+  const text = String(body);
   const sender = new Headers(headers).get('Authorization') ?? '';
   if (method === 'PUT' || method === 'DELETE') {
-    const key = decodeURIComponent(url.replace(/^.*?\/(keys|raw)|\?.*/g, ''));
-    return { sender, keys: [key.replace(/(.)\/$/, '$1')], value: url.includes('/v2/raw/') ? text : method };
+    const key = decodeURIComponent(url.replace(/^.*?\/keys|\?.*/g, ''));
+    return { sender, keys: [key.replace(/(.)\/$/, '$1')], value: new URLSearchParams(text).get('value') ?? method };
   }
   if (url.endsWith('v2/txn')) {
     /** @type {{key: string, key64?: string, value?: string, method: string}[]} */

@@ -99,23 +99,26 @@ async function ownSurvey(api, { restricted, roles, user }) {
   return { whole: false, notes: [], lines: [lineOf(await (await api.loadAccess()).guest(), {}), ...own] };
 }
 
+// unserved explains a failure of /v2/access. A gateway may respond to that route in any way.
+/** @param {Failure} error */
+const unserved = ({ status }) => `The other roles and users cannot be read${status ? ` (status ${status})` : ''}. `
+  + 'They need /v2/access, which a member before 1.14.0 lacks, and a gateway may not pass on.';
+
 // survey reads the user's roles first, because they may have changed. It does not repeat a refused
 // request for the whole view, because each refusal is recorded. last is the result of the last call.
 /** @type {(api: Api, signal: AbortSignal, last?: Survey) => Promise<Survey>} */
 export async function survey(api, signal, last) {
   const session = await sessionOf(api);
   if (session.typed) throw new Error('this member runs a release before 1.8.0.');
-  let refused = !!last?.refused && !session.roles.some((role) => role.name === 'root');
+  const refusedBefore = !!last?.refused && !session.roles.some((role) => role.name === 'root');
+  if (!session.manages || refusedBefore) return { ...await ownSurvey(api, session), refused: refusedBefore };
   try {
-    if (session.manages && !refused) {
-      /** @type {AccessFile} */
-      const file = await (await api.request('/v2/access', { signal })).json();
-      return { whole: true, notes: file.notes ?? [], lines: linesIn(file, !!session.user) };
-    }
+    /** @type {AccessFile} */
+    const file = await (await api.request('/v2/access', { signal })).json();
+    return { whole: true, notes: file.notes ?? [], lines: linesIn(file, !!session.user) };
   } catch (error) {
-    if (error.status === 404) throw new Error('this member runs a release before 1.14.0.');
-    if (!error.denied) throw error;
-    refused = true;
+    const own = await ownSurvey(api, session);
+    if (error.denied) return { ...own, refused: true };
+    return { ...own, notes: [...own.notes, unserved(error)] };
   }
-  return { ...await ownSurvey(api, session), refused };
 }

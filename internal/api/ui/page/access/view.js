@@ -29,10 +29,10 @@ export function AccessView({ api, both, denied }) {
       ${answer ? html`<${Roles} lines=${answer.lines} />` : html`<${Pending} what="roles and users" error=${error} />`}
       ${own && guards.includes(other) && guards.includes('shares') && html`
         <p>Shared directories always need a sign-in, because ${other} has passwords.</p>`}
-      ${own && html`<p class="dim">Only root sees the other roles and users, and who can reach a key.</p>`}
+      ${own && api.session.restricted && html`<p class="dim">Only root sees the other roles and users, and who can reach a key.</p>`}
       <p class="dim">In v2, <a href="manual/reference/security.md#what-a-right-to-a-directory-implies" target="_blank">a right to a directory</a>
         ${' '}also reaches the keys in it.</p>
-      ${answer?.whole && html`<${Commands} />`}
+      ${answer && (answer.whole || !api.session.restricted) && html`<${Commands} />`}
     </section>`;
 }
 

@@ -2,6 +2,7 @@
 import {
   ApiError, basic, codes, lines, openSession, permits, request as requestAs, shares as sharesFor, visit, written,
 } from '../api.js';
+import { asCharacters } from '../escapes.js';
 import { dirOf, end, fromText, isDir, prefixOf, textOf, top, typed } from './names.js';
 
 export const version = 'v3';
@@ -146,12 +147,7 @@ export const shares = () => sharesFor(request);
 
 // base64 encodes a value, text or bytes.
 /** @param {string | Uint8Array} value */
-export function base64(value) {
-  const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
-  let all = '';
-  for (let at = 0; at < bytes.length; at += 8192) all += String.fromCharCode(...bytes.subarray(at, at + 8192));
-  return btoa(all);
-}
+export const base64 = (value) => btoa(asCharacters(typeof value === 'string' ? new TextEncoder().encode(value) : value));
 
 // change does something to a key if it is as it was at an index, or is not there for 0. It returns what the key is then; of one that
 // is gone, only the revision.
