@@ -47,9 +47,12 @@ func (s *snapshotter) postpone(j snapshotJob) bool {
 // endsWait reports whether it is time to write a late snapshot. So many entries have been applied
 // since the last snapshot that was written.
 func (s *snapshotter) endsWait(late *lateSnapshot, entries uint64) bool {
+	count := s.n.cfg.SnapshotCount
 	switch {
 	case late.history.Trim() <= lightHistory:
 		return true
+	case count > 0 && entries-late.job.entries >= count:
+		return true // the operator wants the next snapshot now
 	case s.uncovered(entries) >= s.memory+min(late.weight, s.lateLog):
 		return true // a start has no memory for a longer log
 	default:

@@ -6,7 +6,7 @@ import (
 )
 
 // The members of these stories keep so many events, and a snapshot is due after so many entries.
-const storyHistory, storySnapshotCount = 30, 20
+const storyHistory, storySnapshotCount = 30, 30
 
 // withLateSnapshot runs a script on three members, at each of which a snapshot has begun to wait.
 func withLateSnapshot(t *testing.T, tune func(*simPlan), script func(s *simulation, lead, follower *simMember)) {
@@ -63,6 +63,15 @@ func TestLateSnapshotWaitsForItsEventsToLeave(t *testing.T) {
 		// The log since the image counts towards the next snapshot.
 		if writes := s.writeUntil(lead, "the next waits", func() bool { return lead.waitingSnapshot() > 0 }); writes != 1 {
 			t.Errorf("the next image is taken after %d writes, want 1", writes)
+		}
+	})
+}
+
+func TestSnapshotCountHoldsBesideALongHistory(t *testing.T) {
+	withLateSnapshot(t, func(p *simPlan) { p.history = 1000 }, func(s *simulation, lead, _ *simMember) {
+		writes := s.writeUntil(lead, "it is written", func() bool { return lead.writtenSnapshot() > 0 })
+		if writes != storySnapshotCount {
+			t.Errorf("the snapshot is written after %d writes, want %d", writes, storySnapshotCount)
 		}
 	})
 }

@@ -32,14 +32,14 @@ func TestMain(m *testing.M) {
 const (
 	history   = 1000 // events
 	valueSize = 12 << 10
-	// untilWritten is enough writes for the first snapshot, which is due after 800, and for its wait.
-	untilWritten = 800 + history + 50
-	// lightSnapshot is more than a snapshot with 2 MiB of events has. With all events, it has 20 MB.
+	// untilWritten is enough writes for the first snapshot, which is due after 1,000, and for its wait.
+	untilWritten = 1000 + history + 50
+	// lightSnapshot is more than a snapshot with 2 MiB of events has. With all events, it has 25 MB.
 	lightSnapshot = 3 << 20
 )
 
 // flags make the first snapshot's history heavy, whatever memory the machine has.
-var flags = []string{"--snapshot-count=800", "--memory-limit=2048", "--request-timeout=1m"}
+var flags = []string{"--snapshot-count=1000", "--memory-limit=2048", "--request-timeout=1m"}
 
 // writes remembers which value was written at each index. All writes go to the directory /dir.
 type writes struct {
