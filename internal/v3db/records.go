@@ -60,7 +60,11 @@ func (l *recordLog) replay(index, term uint64) error {
 	if len(found) == 0 {
 		return nil
 	}
-	return l.sharing.Again(index, term, found[0])
+	if err := l.sharing.Again(index, term, found[0]); err != nil {
+		return err
+	}
+	l.sharing.Publish(index, term) // or the events of the whole log would wait in memory
+	return nil
 }
 
 // forget drops the records that two snapshots cover: a start falls back on the second if the

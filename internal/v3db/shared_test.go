@@ -56,3 +56,18 @@ func TestRecordsOfAnotherLog(t *testing.T) {
 		t.Error("v2 has a key of another log")
 	}
 }
+
+// The v2 side keeps each event until it is published, and a start replays the whole log as one batch.
+func TestAReplayedSharedWriteIsPublishedAtOnce(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "db")
+	for _, last := range []uint64{4, 11} {
+		d, s := sharing(t, path, last)
+		if _, _, err := d.Apply(11, 1, entry(t, 1, "/s/k"), false); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.View().Lookup("/1/s/k"); err != nil {
+			t.Errorf("with a log up to %d, the write is not published: %v", last, err)
+		}
+		closed(t, d)
+	}
+}

@@ -166,7 +166,11 @@ func (m *Machine) applyV2(index, term uint64, e *Entry, wanted bool) (result any
 		e.detach()
 		return m.updateDirectory(index, term, e.Command), nil
 	case m.share.Active():
-		return m.applyShared(index, term, e.Command)
+		result, err = m.applyShared(index, term, e.Command)
+		if err == nil && !wanted { // or the events of the whole log would wait in memory
+			m.store.Publish(index, term)
+		}
+		return result, err
 	case wanted:
 		return m.store.Apply(index, term, e.Command), nil
 	}

@@ -346,3 +346,20 @@ func TestASharedDirectoryHasRoomToExpire(t *testing.T) {
 	c.crashAndStart()
 	must.Succeed(t, c.put(load{keys: 1000, nameBytes: 800}))
 }
+
+// No snapshot covers these keys, so the start replays all their writes.
+func TestAFullShareOfShortKeysStartsAgain(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	script := filepath.Join(t.TempDir(), "capped")
+	server.WriteProgram(t, script, "#!/bin/sh\necho $$ >"+need.MemoryGroup(t, 128<<20)+" && exec '"+server.Build(t)+"' \"$@\"\n")
+	c := &capped{t: t, options: server.Options{Binary: script, Args: []string{unhurried}}}
+	c.start()
+	server.Pando(t, "--endpoints", c.Endpoint, "share", "/d")
+	c.fill(load{nameBytes: 11})
+	stored := c.count()
+	c.crashAndStart()
+	if found := c.count(); found != stored {
+		t.Errorf("%d keys are left, want %d", found, stored)
+	}
+}
