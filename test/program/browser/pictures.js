@@ -106,8 +106,10 @@ journey({ locale: 'en-GB' }, async (page, url, sessions) => {
 
   await page.locator('.note').getByRole('button', { name: 'Close' }).click();
   await addRoles(url);
-  await page.setViewportSize({ width: 1100, height: 520 });
+  await page.setViewportSize({ width: 1100, height: 760 });
   await go('access');
-  await page.getByRole('cell', { name: 'postgres' }).click();
+  await page.getByLabel('Who can read or write the key').fill('/service/shop/config');
+  await page.keyboard.press('Enter');
+  await page.getByRole('cell', { name: 'role patroni' }).click();
   await scene(page, 'ui-access');
 });
