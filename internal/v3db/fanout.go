@@ -2,6 +2,7 @@ package v3db
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"sort"
@@ -70,7 +71,9 @@ func (f *Fanout) end(tx mvcc.TxnWrite) {
 		for i, kv := range changes {
 			names[i], changes[i] = kv.Key, unwatched
 		}
-		defer close(f.withhold(tx.Rev()+1, tx.Rev()+1, spansOf(names)).shown)
+		committed := make(chan struct{})
+		defer close(committed)
+		f.withhold(&Withheld{First: tx.Rev() + 1, Last: tx.Rev() + 1, spans: spansOf(names), shown: committed})
 	}
 	tx.End()
 }
@@ -82,13 +85,13 @@ func (f *Fanout) catchUp(tx backend.UnsafeReader, from, to []byte, watches int64
 	changes, records = tx.UnsafeRange(schema.Key, from, to, most)
 	switch {
 	case int64(len(changes)) >= most:
-		close(f.withhold(revisionOf(from), revisionOf(to)-1, []nameSpan{allNames}).shown)
+		f.withhold(&Withheld{First: revisionOf(from), Last: revisionOf(to) - 1, spans: []nameSpan{allNames}})
 	case catchUpMemory(watches, changes, records) > f.room:
 		names := make([][]byte, len(records))
 		for i, record := range records {
 			names[i] = recordField(record, keyField)
 		}
-		close(f.withhold(revisionOf(from), revisionOf(to)-1, spansOf(names)).shown)
+		f.withhold(&Withheld{First: revisionOf(from), Last: revisionOf(to) - 1, spans: spansOf(names)})
 	default:
 		return changes, records
 	}
@@ -133,7 +136,7 @@ type Withheld struct {
 	First, Last int64
 	spans       []nameSpan // sorted
 
-	shown    chan struct{} // closed once a new watch begins behind Last
+	shown    chan struct{} // closed once a new watch begins behind these and all earlier changes
 	followed chan struct{} // closed when next is set
 	next     *Withheld
 }
@@ -161,15 +164,16 @@ func spansOf(names [][]byte) (spans []nameSpan) {
 	return spans
 }
 
-// withhold tells the streams of changes. The caller closes shown.
-func (f *Fanout) withhold(first, last int64, spans []nameSpan) *Withheld {
-	w := &Withheld{First: first, Last: last, spans: spans, shown: make(chan struct{}), followed: make(chan struct{})}
+// withhold tells the streams of changes. Those of a catch-up need no shown of their own, but they
+// may have overtaken a commit that waits for mvcc's lock.
+func (f *Fanout) withhold(w *Withheld) {
+	w.followed = make(chan struct{})
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	w.shown = cmp.Or(w.shown, f.latest.shown)
 	f.latest.next = w
 	close(f.latest.followed)
 	f.latest = w
-	return w
 }
 
 // Concerns reports whether a watch of a range may have missed one of the changes.

@@ -2,12 +2,14 @@ package v3db
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"pgregory.net/rapid"
 
@@ -82,8 +84,46 @@ func TestWithheldChangesConcernTheirWatches(t *testing.T) {
 			missed = missed || covers(key, end, changed)
 		}
 		exact := prefix == "" && count <= maxSpans
-		if got := newFanout(0).withhold(1, 1, spansOf(names)).Concerns(key, end); got != missed && (missed || exact) {
+		if got := (&Withheld{spans: spansOf(names)}).Concerns(key, end); got != missed && (missed || exact) {
 			t.Errorf("the watch has missed a change: %t, and is concerned: %t", missed, got)
 		}
 	})
 }
+
+// A stream may begin after a catch-up that has overtaken a commit. Its watches must not begin before
+// that commit, because its cursor is past the commit's changes.
+func TestNewStreamWaitsForAnOvertakenCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newTight(t, 2<<20, 0)
+		var puts []*pb.InternalRaftRequest
+		for n := range 1000 {
+			puts = append(puts, putting(fmt.Sprint(n), ""))
+		}
+		mustApply(t, d.Database, inOneTxn(puts...))
+		d.fanout.CountWatch([]byte(share.NoEnd), 1)
+		commit := heldCommit{changes: slices.Repeat([]*mvccpb.KeyValue{{}}, 1000), goOn: make(chan struct{})}
+		go d.fanout.end(commit)
+		stream := d.kv.NewWatchStream()
+		defer stream.Close()
+		must.Return(t)(stream.Watch(t.Context(), 0, []byte("0"), nil, FirstRevision))
+		time.Sleep(time.Second) // mvcc lets watches catch up on a timer
+		began := make(chan WithheldCursor, 1)
+		go func() { began <- d.fanout.Follow() }()
+		synctest.Wait()
+		if len(began) > 0 {
+			t.Error("the stream has begun before the commit")
+		}
+		close(commit.goOn)
+	})
+}
+
+// heldCommit is a transaction that waits for mvcc's lock.
+type heldCommit struct {
+	mvcc.TxnWrite
+	changes []*mvccpb.KeyValue
+	goOn    chan struct{}
+}
+
+func (c heldCommit) Changes() []*mvccpb.KeyValue { return c.changes }
+func (heldCommit) Rev() int64                    { return FirstRevision + 1 }
+func (c heldCommit) End()                        { <-c.goOn }
