@@ -78,10 +78,14 @@ func (f *Fanout) end(tx mvcc.TxnWrite) {
 	tx.End()
 }
 
+// LongCatchUp is the number of records from which a catch-up is always withheld, because even their
+// list might not fit.
+func (f *Fanout) LongCatchUp() int64 { return f.room/(KeyOverhead+copyMemory) + 1 }
+
 // catchUp reads the records from one revision up to another for so many watchers that lag. It withholds
 // the records if they are too many. mvcc's lock is held, so no watch begins meanwhile.
 func (f *Fanout) catchUp(tx backend.UnsafeReader, from, to []byte, watches int64) (changes, records [][]byte) {
-	most := f.room/(KeyOverhead+copyMemory) + 1 // even the list of all records might not fit
+	most := f.LongCatchUp()
 	changes, records = tx.UnsafeRange(schema.Key, from, to, most)
 	switch {
 	case int64(len(changes)) >= most:

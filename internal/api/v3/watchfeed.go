@@ -79,7 +79,7 @@ func (f *feed) close() {
 
 // start serves a watch from its revision on.
 func (f *feed) start(w *watcher) error {
-	readsItself := w.missed != 0 || (w.from != 0 && f.historyTooLarge())
+	readsItself := w.missed != 0 || (w.from != 0 && f.historyTooLarge(w.from))
 	if !readsItself {
 		return f.handOver(w)
 	}
@@ -88,10 +88,14 @@ func (f *feed) start(w *watcher) error {
 	return nil
 }
 
-// historyTooLarge reports whether the history that a watch lacks could take more than half of the
-// clients' memory.
-func (f *feed) historyTooLarge() bool {
-	return f.core.db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
+// historyTooLarge reports whether the history from a revision on could take more than half of the
+// clients' memory, or would be withheld. In the latter case all other watches would read it too.
+func (f *feed) historyTooLarge(from int64) bool {
+	db := f.core.db
+	if db.Revision()-from >= db.Fanout().LongCatchUp() {
+		return true
+	}
+	return db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
 }
 
 // lags reports whether there are watches that mvcc does not know to be behind.

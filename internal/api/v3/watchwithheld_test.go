@@ -185,3 +185,28 @@ func TestWithheldChangesReachTheirWatches(t *testing.T) {
 		}
 	})
 }
+
+// A catch-up that is withheld makes the other watches of the member read the history too. A watch
+// that begins long ago must not cause that.
+func TestOldWatchDisturbsNoOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newWatchedKeys(t, nil)
+		cursor := k.db.Fanout().Follow()
+		const puts = 800
+		for range puts {
+			applyAt(t, k.db, k.db.Applied()+1, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: watchedName(0)}})
+		}
+		stream, err := k.client.Watch(t.Context())
+		must.Succeed(t, err)
+		old := &pb.WatchCreateRequest{Key: watchedName(0), StartRevision: v3db.FirstRevision}
+		must.Succeed(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: old}}))
+		for seen := 0; seen < puts; {
+			r, err := stream.Recv()
+			must.Succeed(t, err)
+			seen += len(r.Events)
+		}
+		if cursor.Next() != nil {
+			t.Error("changes were withheld")
+		}
+	})
+}
