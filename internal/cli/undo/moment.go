@@ -121,9 +121,7 @@ func (m Moment) at() client.At {
 // Of returns a space that reads at the moment. c asks the same cluster over HTTP.
 func (m Moment) Of(ctx context.Context, space keyspace.Space, c *client.Client) (keyspace.Space, error) {
 	if v2, ok := space.(*keyspace.V2); ok {
-		then := *v2
-		then.At = m.at()
-		return &then, nil
+		return &keyspace.V2{Client: v2.Client, Warn: v2.Warn, At: m.at()}, nil
 	}
 	revision, err := m.revision(ctx, c)
 	if err != nil {
