@@ -1,14 +1,12 @@
 package treecmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"pando/client"
 	"pando/internal/cli/console"
-	"pando/internal/cli/exit"
 	"pando/internal/cli/keyspace"
 	"pando/internal/cli/session"
 )
@@ -25,20 +23,14 @@ func noteUnchanged(con *console.Console, err error) error {
 
 // importAtomically makes all changes in one transaction, and sums them up. Where it has room, it also
 // depends on the keys that need no change, so that two imports at a time leave no mixture.
-func importAtomically(ctx context.Context, con *console.Console, c comparison, prune bool) (tally, error) {
-	count, swapped := tally{}, ""
+func importAtomically(ctx context.Context, c comparison) (tally, error) {
+	count := tally{}
 	writes, err := keyspace.Gather(c.space, conditional(keyspace.Map(c.changes(), func(ch change) (change, bool) {
-		if ch.swaps() {
-			swapped = cmp.Or(swapped, ch.Key)
-		}
 		if !ch.implied {
 			count[ch.sign]++
 		}
 		return ch, true
 	})))
-	if swapped != "" && !prune {
-		return nil, exit.Usage("Error:  a key and a directory would change places at " + con.FormatKey(swapped) + ", which needs --prune")
-	}
 	if err != nil || len(writes) == 0 {
 		return count, err
 	}

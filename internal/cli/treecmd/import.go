@@ -147,7 +147,7 @@ func (i *importFlags) write(ctx context.Context, con *console.Console, space key
 	var summary tally
 	switch {
 	case i.atomic:
-		summary, err = importAtomically(ctx, con, c, i.prune)
+		summary, err = importAtomically(ctx, c)
 	case i.prune:
 		summary, err = applyAndPrune(ctx, con, "importing", c, exist)
 	default:

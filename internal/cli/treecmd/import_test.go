@@ -71,6 +71,20 @@ func TestASurplusDirectoryWithAHiddenKeyStays(t *testing.T) {
 	wantKeys(t, s, "-u app:pw", after)
 }
 
+func TestImportFindsTheWrongKindBeforeItWrites(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "set /app/dir/k 1", "set /app/key 1", "set /app/key.old 1")
+	for file, want := range map[string]string{
+		`{"app": {"a": 1, "dir": 1}}`:                                                 "Not a file",
+		`{"app": {"a": 1, "key": {"k": 1}}}`:                                          "Not a directory",
+		`[{"key": "/app/a", "value": "1"}, {"key": "/app/key/deep/k", "value": "1"}]`: "Not a directory",
+	} {
+		refuses(t, s, "import "+clitest.Saved(t, file), want, "needs --prune")
+	}
+	clitest.Run(t, s, "import --if-absent "+clitest.Saved(t, `{"app": {"dir": 1, "key.old2": 1}}`))
+}
+
 func TestPruningTheRoot(t *testing.T) {
 	need.Long(t)
 	t.Parallel()

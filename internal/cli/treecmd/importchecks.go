@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
+	"strings"
 
+	"pando/client"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/keyspace"
@@ -37,8 +40,12 @@ func (i *importFlags) checkOutcome(ctx context.Context, con *console.Console, c 
 	if err := named.checkRoot(con, c); err != nil {
 		return err
 	}
-	if i.prune && !named.v3 {
-		if err := checkSpared(con, c); err != nil {
+	if !named.v3 {
+		checkKinds := checkSwaps
+		if i.prune {
+			checkKinds = checkSpared
+		}
+		if err := checkKinds(con, c); err != nil {
 			return err
 		}
 	}
@@ -70,6 +77,36 @@ func checkExpiries(con *console.Console, c comparison) error {
 		}
 	}
 	return nil
+}
+
+// checkSwaps refuses an import without --prune for which a key and a directory would have to change places.
+func checkSwaps(con *console.Console, c comparison) error {
+	var keys []string // those of the cluster that the current name begins with
+	for p, err := range keyspace.Merge(c.have, c.want) {
+		if err != nil {
+			return err
+		}
+		ch, _ := c.changeOf(p)
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.HasPrefix(ch.Key, key) })
+		inTheWay := slices.IndexFunc(keys, func(key string) bool { return keyspace.Within(ch.Key, key) })
+		switch {
+		case inTheWay >= 0:
+			return errSwap(con, &client.Node{Key: keys[inTheWay]})
+		case ch.swaps() && c.allows(ch):
+			return errSwap(con, p.A)
+		case p.A != nil && !p.A.Dir:
+			keys = append(keys, p.A.Key)
+		}
+	}
+	return nil
+}
+
+func errSwap(con *console.Console, old *client.Node) error {
+	kind := "Not a directory"
+	if old.Dir {
+		kind = "Not a file"
+	}
+	return refusal("%s: a key and a directory would change places at %s, which needs --prune", kind, con.FormatKey(old.Key))
 }
 
 // checkSpared refuses to put a key in the place of a directory that has a key which pruning spares.
