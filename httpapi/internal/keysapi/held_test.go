@@ -188,6 +188,21 @@ func TestThePollerChecksNoPassword(t *testing.T) {
 	declines("u:upw") // or the right guess would stand out
 }
 
+func TestThePollerGivesNoDirectoryATTL(t *testing.T) {
+	g := apitest.NewRig(t, httpapi.Options{})
+	g.Request("PUT", "/v2/keys/d/key", "value=1")
+	for target, declines := range map[string]bool{
+		"/d?dir=true&prevExist=true&ttl=5": true, "/d?dir=true&prevExist=true": false,
+		"/d/key?value=2&ttl=5": false, "/new?dir=true&ttl=5": false,
+	} {
+		w := &holder{ResponseRecorder: httptest.NewRecorder(), inPoller: true, woken: make(chan struct{}, 1)}
+		g.Handler.ServeHTTP(w, httptest.NewRequest("PUT", wire.KeysRoute+target, nil))
+		if w.declined != declines {
+			t.Errorf("%s: declined %v, want %v", target, w.declined, declines)
+		}
+	}
+}
+
 func TestReadsThatMayNotWait(t *testing.T) {
 	g := apitest.NewRig(t, httpapi.Options{})
 	g.Request("PUT", "/v2/keys/d/short", "value=1")

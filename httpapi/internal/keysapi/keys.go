@@ -95,13 +95,24 @@ func (q *request) mustWait(v *store.View, refusal error) bool {
 	}
 	switch q.kind {
 	case kindWrite:
-		return q.ttl.outdates(&q.cmd) || q.gate.Server.CutOff() // it needs the agreed time, or a leader
+		needsOthers := q.ttl.outdates(&q.cmd) || q.gate.Server.CutOff() // the agreed time, or a leader
+		return needsOthers || givesDirectoryTTL(&q.cmd, v)
 	case kindRead:
 		return q.mayTakeLong(v)
 	case kindRawRead:
 		return q.rawNeedsQuorum(v) || q.mayTakeLong(v)
 	}
 	return true
+}
+
+// givesDirectoryTTL reports whether a command gives a TTL to a directory that exists. If that has
+// shared keys, the member counts them, and may wait for a compaction that makes room for their expiry.
+func givesDirectoryTTL(c *store.Command, v *store.View) bool {
+	if c.Method != store.MethodPut || c.Expiration == 0 {
+		return false
+	}
+	n, _ := v.Lookup(c.Path)
+	return n != nil && n.Dir()
 }
 
 // mayTakeLong reports whether a read may have to search, or to wait until its client has read a part
