@@ -219,9 +219,13 @@ func RoleRemove(ctx context.Context, s *session.Session, c account.Registry, nam
 }
 
 func revokeRights(ctx context.Context, s *session.Session, c account.Registry, name string, asked rights) error {
-	// `pando cert` grants v2's directory /P together with /P/*. A TTL on /P would remove all of its keys.
+	// `pando cert` and `pando auth import` grant v2's directory /P together with /P/*. A listing of /P shows
+	// its values, and a TTL on /P would remove them. Without --init, a script may revoke /P next, which
+	// fails if the role has lost it. So the command only names what is left there.
+	dir, isDir := strings.CutSuffix(asked.pattern, "/*")
+	isDir = isDir && dir != ""
 	patternsInV2 := func(r *policy.Rules) []string {
-		if dir, isDir := strings.CutSuffix(asked.pattern, "/*"); isDir && dir != "" && r.SelfManaged {
+		if isDir && r.SelfManaged {
 			return []string{asked.pattern, dir}
 		}
 		return []string{asked.pattern}
@@ -231,7 +235,14 @@ func revokeRights(ctx context.Context, s *session.Session, c account.Registry, n
 			if _, err := c.Role(ctx, name); err != nil {
 				return err
 			}
-			return c.RevokeRole(ctx, name, asked.to(patternsInV2(r)...))
+			if err := c.RevokeRole(ctx, name, asked.to(patternsInV2(r)...)); err != nil {
+				return err
+			}
+			if isDir && !r.SelfManaged && asked.anyIn(r.V2.Roles[name], dir) {
+				fmt.Fprintf(s.Err, "warning: the role still reaches those keys through their directory. To end that, run: %s\n",
+					console.CommandLine([]string{"pando", "role", "revoke", name, "--path", dir, asked.flag()}))
+			}
+			return nil
 		},
 		inV2: func(r *policy.Rules) bool { return asked.anyIn(r.V2.Roles[name], patternsInV2(r)...) },
 		inV3: func(r *policy.Rules) (commands []v3Command) {

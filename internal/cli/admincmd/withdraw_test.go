@@ -40,6 +40,16 @@ func TestCommandsNameWhatV3StillGrants(t *testing.T) {
 	clitest.Run(t, s, "-u root:pw user add ann:pw", "-u root:pw user remove ann")
 }
 
+func TestRevokeNamesTheDirectoryThatIsLeft(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "role add shop", "role grant shop --path /shop/* --read", "role grant shop --path /shop --read")
+	const rest = "role revoke shop --path /shop --read"
+	clitest.Says(t, 0, clitest.At(s.Endpoint, "role revoke shop --path /shop/* --read"), "still reaches those keys", "pando "+rest+"\n")
+	clitest.Run(t, s, rest)
+}
+
 func TestPasswdFailsIfTheOldPasswordOpensV3(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
