@@ -279,6 +279,15 @@ async function visitor(user) {
   await followsKey(user, '/app/x');
 }
 
+// The tree gains an open key that only a pattern covers, although its name is not UTF-8.
+/** @param {User} user */
+async function nameThatIsNotText(user) {
+  await user.admin.put('/svc/web%e9');
+  await arrive(user, '/svc/web%e9');
+  await user.signIn('web', 'p');
+  await user.hasTop(['/svc/web', '/svc/web\\xe9']);
+}
+
 // During an upgrade, a load balancer may pass the page's question to a member that lacks the route.
 /** @param {User} user */
 async function olderMember(user) {
@@ -288,7 +297,7 @@ async function olderMember(user) {
   await user.signIn('app', 'p');
   await user.hasTop(['/app']);
   await view(user, 'Access');
-  await user.sees('this member runs a release before 1.8.0.');
+  await user.sees('they need /v2/auth/self');
 }
 
 journey({}, async (page, url, api) => {
@@ -297,5 +306,5 @@ journey({}, async (page, url, api) => {
   const user = { ...userOf(page, url), api, admin: api === 'v2' ? adminOfV2(url) : await adminOfV3(url), refused: [] };
   page.on('response', (r) => [400, 401, 403].includes(r.status()) && user.refused.push(`${r.url()} ${r.request().postData()}`));
   const parts = [eachRole, leavesNoRefusal, losesADirectory, oddRoles, seesRoles, manyDirectories, wrongPassword];
-  for (const part of api === 'v2' ? [...parts, guest, olderMember] : [...parts, visitor]) await part(user);
+  for (const part of api === 'v2' ? [...parts, nameThatIsNotText, guest, olderMember] : [...parts, visitor]) await part(user);
 });

@@ -166,6 +166,10 @@ async function nameThatIsNotText({ page, url, dialog, value, show, shows, click,
   await page.keyboard.press('Enter');
   await inTree('th\\xe9').waitFor();
   assert.equal((await get(url, '/latin/th%e9')).value, 'mine');
+
+  await put3(url, '/in-v3', '1');
+  await page.goto(url + '/ui/?#/latin/none%e9');
+  await sees('Nothing in v3.');
 }
 
 // A gateway passes on only the routes that the page of 1.13.0 needed.
@@ -183,5 +187,19 @@ async function narrowGateway({ page, other, value, go, show, shows, click, sees 
   await page.getByRole('row', { name: /anybody without a password/ }).waitFor();
 }
 
+// The server's history will not get the removal back, so the page stops asking for it.
+/** @param {Actor} actor */
+async function undoEndsWithThePast(actor) {
+  const { page, sees } = actor;
+  const cleared = { errorCode: 401, message: 'The event in requested index is outdated and cleared' };
+  for (const response of [{ status: 400, json: cleared }, { status: 404, body: 'no such route' }]) {
+    await removeKey(actor, '/old/k' + response.status);
+    await sees(/^live$/);
+    await page.route(/v2\/past\/keys.*index=/, (route) => route.fulfill(response));
+    await page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')));
+    await bar(actor).waitFor({ state: 'detached' });
+  }
+}
+
 runCases([undoEndsWithItsData, undoInTheHistory, outcomeCountsKeysThatExpire, keyEndsDuringAnEdit, largeValue,
-  exactNameComesFirst, importAtAnUnusedName], [undoBelowAKey, hiddenKeys, nameThatIsNotText, narrowGateway]);
+  exactNameComesFirst, importAtAnUnusedName], [undoBelowAKey, hiddenKeys, nameThatIsNotText, narrowGateway, undoEndsWithThePast]);

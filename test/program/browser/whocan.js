@@ -1,7 +1,7 @@
 // Access stays open while the rules change. At first, neither API has passwords.
 const assert = require('node:assert/strict');
 const { adminOfV2, asRoot } = require('./admin.js');
-const { journey, openManual, scene } = require('./page.js');
+const { ask3, journey, openManual, scene } = require('./page.js');
 const { userOf } = require('./past.js');
 
 journey({}, async (page, url) => {
@@ -11,6 +11,11 @@ journey({}, async (page, url) => {
   const row = (table, name) => page.getByRole('table', { name: table }).getByRole('row', { name, exact: true });
   await go('access');
   await sees('v2 has no passwords, so anybody may read and write its keys.');
+
+  // Only names and the keys of a range can be in base64.
+  await ask3(url, 'auth/role/add', { name: 'odd' });
+  await ask3(url, 'auth/role/grant', { name: 'odd', perm: { key: btoa('base64:no!') } });
+  await row('Roles', /^odd base64:no! in v3: only the key/).waitFor();
 
   await asRoot(url, 'PUT', 'auth/users/root', JSON.stringify({ user: 'root', password: 'r' }));
   await admin.addRole('team', ['/prod/db', '/logs/*']);

@@ -28,8 +28,9 @@ export const fromBytes = (bytes) => fromText(toName(bytes));
 /** @param {string} path */
 export const hasDots = (path) => /\/\.\.?(\/|$)/.test(path);
 
+// encode is encodeURIComponent, which throws at a name that is not UTF-8.
 /** @type {Rename} */
-const encode = (text) => (/\p{Surrogate}/u.test(text) ? forURL(toBytes(text)) : encodeURIComponent(text));
+export const encode = (text) => (/\p{Surrogate}/u.test(text) ? forURL(toBytes(text)) : encodeURIComponent(text));
 
 // link is the address of a key within this page.
 /** @type {Rename} */

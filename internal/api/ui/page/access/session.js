@@ -1,6 +1,7 @@
 // Finds out who the user is, and where their tree begins. Rights only spare the page requests that
 // would be refused and recorded. The server still decides about each request.
 import { everything, guards, holder, isAbsent, keyURL, openSession, permits, request, rootOf } from '../api.js';
+import { encode } from '../names.js';
 import { inWords } from './words.js';
 
 const maxRoots = 100; // each takes a request
@@ -8,8 +9,7 @@ const maxRootsInURL = 6000; // bytes of their names in v2's watch; nginx allows 
 const widestFirst = ['dir', 'stem', 'key'];
 
 /** @param {Root[]} roots */
-const fit = (roots) => (
-  roots.length <= maxRoots && encodeURIComponent(roots.map(({ key }) => key).join('/')).length <= maxRootsInURL);
+const fit = (roots) => roots.length <= maxRoots && encode(roots.map(({ key }) => key).join('/')).length <= maxRootsInURL;
 
 // topOf chooses the top of the tree. It drops the entries that another entry covers, and the last ones
 // if there are too many.

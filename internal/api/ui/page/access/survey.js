@@ -22,7 +22,7 @@ import { inWords, patternOf } from './words.js';
 /** @type {(spelling: Pick<Api, 'names' | 'version'>, grant: Grant) => Right} */
 const rightOf = (spelling, grant) => ({ pattern: patternOf(spelling, grant), words: inWords(spelling, grant) });
 
-// bytesIn reads a name or a key of the file.
+// bytesIn reads a name of the file, or a key of a range. Other patterns are plain text.
 /** @type {Rename} */
 const bytesIn = (text) => (text.startsWith('base64:') ? atob(text.slice(7)) : toBytes(text));
 
@@ -33,7 +33,7 @@ export const nameIn = (text) => visible(toName(bytesIn(text)));
 /** @type {(pattern: string | string[]) => Grant} */
 function grantOfV3(pattern) {
   if (Array.isArray(pattern)) return { key: bytesIn(pattern[0]), end: bytesIn(pattern[1]) };
-  const key = bytesIn(pattern);
+  const key = toBytes(pattern);
   return key.endsWith('*') ? { key: key.slice(0, -1), prefix: true } : { key };
 }
 
@@ -46,8 +46,8 @@ function rightsIn({ readwrite = [], read = [], v2, v3 }, kind) {
   }
   const prefixes = kind === 'read' ? [...readwrite, ...read] : readwrite;
   return [
-    ...prefixes.map((prefix) => rightOf({ names: byteNames, version: '' }, { key: bytesIn(prefix), prefix: true })),
-    ...(v2?.[kind] ?? []).map((pattern) => inOneAPI('v2', grantOf(bytesIn(String(pattern))))),
+    ...prefixes.map((prefix) => rightOf({ names: byteNames, version: '' }, { key: toBytes(prefix), prefix: true })),
+    ...(v2?.[kind] ?? []).map((pattern) => inOneAPI('v2', grantOf(toBytes(String(pattern))))),
     ...(v3?.[kind] ?? []).map((pattern) => inOneAPI('v3', grantOfV3(pattern))),
   ];
 }
@@ -109,7 +109,7 @@ const unserved = ({ status }) => `The other roles and users cannot be read${stat
 /** @type {(api: Api, signal: AbortSignal, last?: Survey) => Promise<Survey>} */
 export async function survey(api, signal, last) {
   const session = await sessionOf(api);
-  if (session.typed) throw new Error('this member runs a release before 1.8.0.');
+  if (session.typed) throw new Error('they need /v2/auth/self, which a member before 1.8.0 lacks, and a gateway may not pass on.');
   const refusedBefore = !!last?.refused && !session.roles.some((role) => role.name === 'root');
   if (!session.manages || refusedBefore) return { ...await ownSurvey(api, session), refused: refusedBefore };
   try {

@@ -1,6 +1,6 @@
 // What the page asks of /v2/past, for the undo of both APIs. Keys are bytes (see ../escapes.js).
 import { flatten } from '../answers.js';
-import { asDir, codes, isAbsent, urlOf, withHidden } from '../api.js';
+import { ApiError, asDir, codes, isAbsent, urlOf, withHidden } from '../api.js';
 import { toBytes } from '../escapes.js';
 import { hasDots } from '../names.js';
 import { checkSize } from './limits.js';
@@ -9,11 +9,11 @@ import { checkSize } from './limits.js';
 /** @typedef {{node?: KeyNode, past: Facts, errorCode?: number, cause?: string}} Answer */
 
 /** @param {string} why */
-export const tooLongAgo = (why) => Object.assign(new Error(`No state that old is kept: ${why}.`), { code: codes.historyCleared });
+export const tooLongAgo = (why) => new ApiError(400, { message: `No state that old is kept: ${why}.`, errorCode: codes.historyCleared });
 
 /** @param {Failure} error */
 function explained(error) {
-  if (error.status === 404 && !error.code) return new Error('This member cannot show the past.');
+  if (error.status === 404 && !error.code) return new ApiError(404, { message: 'This member cannot show the past.' });
   if (error.code !== codes.historyCleared) return error;
   return tooLongAgo(`${error.cause}. Another member may reach further`);
 }

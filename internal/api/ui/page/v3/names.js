@@ -3,7 +3,7 @@
 // directory is that beginning with a character behind it that no byte can be.
 import { control } from '../api.js';
 import { readable, toBytes } from '../escapes.js';
-import { unescape } from '../names.js';
+import { encode, unescape } from '../names.js';
 
 const all = '\u0100';
 
@@ -68,7 +68,7 @@ export const typed = (name) => textOf(bytesOf(asBytes(name))) ?? title(name);
 /** @type {Rename} */
 export const link = (name) => `#v3=${escape(asBytes(name))}${isDir(name) ? '*' : ''}`;
 /** @type {Names['searchLink']} */
-export const searchLink = (text, values) => `#v3-${values ? 'values' : 'search'}=${encodeURIComponent(text)}`;
+export const searchLink = (text, values) => `#v3-${values ? 'values' : 'search'}=${encode(text)}`;
 
 /** @type {Names['place']} */
 export function place(hash) {
