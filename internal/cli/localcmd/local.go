@@ -94,7 +94,8 @@ func (c *localCluster) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make([]error, len(c.clients))
-	var split error
+	var split, tooSmall error
+	var checkOnce sync.Once
 	out := log.New(os.Stdout, "", 0) // keeps the members' lines apart, and has no buffer
 	var members sync.WaitGroup
 	for i := range c.clients {
@@ -102,6 +103,7 @@ func (c *localCluster) run(ctx context.Context) error {
 			defer cancel() // a cluster of fewer is not what was asked for
 			if err := c.member(ctx, self, i, out); err != nil && ctx.Err() == nil {
 				ended[i] = fmt.Errorf("%s: %w", c.name(i), err)
+				checkOnce.Do(func() { tooSmall = c.checkSizes(ctx) }) // a new member exits beside a smaller cluster
 			}
 		})
 	}
@@ -112,7 +114,7 @@ func (c *localCluster) run(ctx context.Context) error {
 		}
 	})
 	members.Wait()
-	return errors.Join(append(ended, split)...)
+	return errors.Join(append(ended, cmp.Or(split, tooSmall))...)
 }
 
 // checkPorts refuses addresses that are taken. Another cluster there would answer for this one, and
@@ -145,6 +147,18 @@ func (c *localCluster) announce(ctx context.Context, out *log.Logger) error {
 	}
 	out.Printf("the data is in %s; Ctrl-C stops the members\nready: clients connect to http://%s; try: curl http://%s/v2/keys/greeting -XPUT -d value=hello",
 		c.dir, strings.Join(c.clients, ", http://"), c.clients[0])
+	return nil
+}
+
+// checkSizes is checkSize for each member that responds at once.
+func (c *localCluster) checkSizes(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	for i := range c.peers {
+		if err := c.checkSize(ctx, i); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
