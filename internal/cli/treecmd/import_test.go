@@ -67,6 +67,7 @@ func TestASurplusDirectoryWithAHiddenKeyStays(t *testing.T) {
 	addUser(t, accounts, "app", "/app/*")
 	enableAuth(t, accounts)
 	file := clitest.Saved(t, `{"a": 1}`)
+	clitest.Says(t, 4, clitest.At(s.Endpoint, "-u app:pw import --atomic --prune --to /app "+file), "or has names that begin with _")
 	clitest.Says(t, 0, clitest.At(s.Endpoint, "-u app:pw import --prune --to /app "+file), "0 changed, 1 removed")
 	wantKeys(t, s, "-u app:pw", after)
 }

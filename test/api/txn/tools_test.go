@@ -98,12 +98,13 @@ func swapKeysAndDirectories(c caller, pando func(input, pattern, command string)
 	}
 }
 
-func TestAtomicImportKeepsWhatItDoesNotSee(t *testing.T) {
+func TestAtomicImportKeepsHiddenKeys(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
 	c.do(put("/d/sub/k", "1"), put("/d/sub/_lock", "me"))
-	c.pando(`{"other":"2"}`, "begin with _.*exit", "import", "--atomic", "--prune", "--to", "/d")
+	c.pando(`{"sub":"2"}`, "spares /d/sub/_lock.*exit", "import", "--atomic", "--prune", "--to", "/d")
 	c.pando(`{"sub":"2"}`, "needs --prune.*exit", "import", "--atomic", "--to", "/d")
 	c.has("/d", "/d/sub/k:1")
+	c.pando(`{"other":"2"}`, "1 created, 0 changed, 1 removed", "import", "--atomic", "--prune", "--to", "/d")
 	c.do(client.Op{Method: "GET", Key: "/d/sub/_lock", PrevValue: "me"})
 }
