@@ -287,7 +287,7 @@ func checkNewName(api API, name string) error {
 	case !utf8.ValidString(raw):
 		return errors.New("a new name has to be UTF-8")
 	case api == V2 && (raw == "." || raw == ".." || strings.Contains(raw, "/")):
-		return errors.New("a name in v2 cannot have a slash, or be . or ..")
+		return errors.New("a name in v2 cannot have a slash, or be one or two dots")
 	}
 	return nil
 }
