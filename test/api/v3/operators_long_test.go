@@ -36,10 +36,11 @@ func TestThirdIsTooOld(t *testing.T) {
 }
 
 // TestStandbyOutlastsTheRelease: a member that ran 1.0 when the learner was added leads after its upgrade.
+// 1.12.0 is the last release that admits such a member.
 func TestStandbyOutlastsTheRelease(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{
-		Size: 3, Direct: true, Binary: cluster.At(t, server.LastRelease(t)), Args: []string{"--snapshot-count", "5"},
+		Size: 3, Direct: true, Binary: cluster.At(t, server.Release(t, "1.12.0")), Args: []string{"--snapshot-count", "5"},
 	})
 	voters, leader := c.Members(), c.AwaitLeader()
 	old := c.Without(leader)[0]
