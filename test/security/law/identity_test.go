@@ -71,7 +71,7 @@ func (r rules) countsCertificate(q request) bool {
 	}
 	origin := q.header.Get("Origin")
 	if q.api == v2 {
-		return origin == "" || q.call.(httpCall).method != "POST"
+		return origin != otherSite || q.call.(httpCall).method != "POST"
 	}
 	return r.selfManaged && origin != otherSite
 }
