@@ -121,17 +121,7 @@ var disturbances = []struct {
 		})
 	}},
 	{"a restart of the destination", func(h *history) { h.withoutDestination(h.change) }},
-	{"a restore of each side", func(h *history) {
-		backup := h.destination.backUp()
-		h.change()
-		server.Eventually(h, "the commands agree with the source before a restore", h.check)
-		h.destination.Restore(backup)
-		server.Eventually(h, "the commands agree with the source after the destination's restore", h.check)
-
-		backup = h.source.backUp()
-		must.Succeed(h, h.source.put(h.v3, dir+"/lost", "")) // a larger loss would stop --prune
-		h.source.Restore(backup)
-	}},
+	{"a restore of each side", (*history).restoreEachSide},
 	{"a restart at the source", func(h *history) {
 		h.change()
 		members := h.source.Members()
@@ -147,6 +137,21 @@ func (h *history) run(order []int) {
 		h.Log(disturbances[i].name)
 		disturbances[i].make(h)
 		server.Eventually(h, "the commands agree with the source after "+disturbances[i].name, h.check)
+	}
+}
+
+// restoreEachSide loses only a few of many keys, because --prune exits after a larger loss.
+func (h *history) restoreEachSide() {
+	h.change()
+	for i := range 2 * len(names) {
+		must.Succeed(h, h.source.put(h.v3, fmt.Sprint(dir, "/kept", i), ""))
+	}
+	for i, s := range []*site{h.destination, h.source} {
+		server.Eventually(h, "the commands agree with the source before a backup", h.check)
+		backup := s.backUp()
+		must.Succeed(h, h.source.put(h.v3, fmt.Sprint(dir, "/later", i), ""))
+		server.Eventually(h, "the commands agree with the source before a restore", h.check)
+		s.Restore(backup)
 	}
 }
 
