@@ -58,7 +58,7 @@ type Tree = import('./page/tree.js').Tree;
 type Editing = ReturnType<typeof import('./page/editing.js').editingOf>;
 
 /** How an API spells the names of its keys. */
-type Names = Omit<typeof import('./page/names.js'), 'home' | 'access' | 'top' | 'unescape' | 'hasDots'>
+type Names = Omit<typeof import('./page/names.js'), 'home' | 'access' | 'top' | 'encode' | 'unescape' | 'hasDots'>
   & { home: string; access: string; top: string };
 
 type Rename = (name: string) => string;
