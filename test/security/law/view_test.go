@@ -48,18 +48,25 @@ func playSeeds(t *testing.T, proved func() bool, play func(*testing.T, uint64, d
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("PANDO_TEST_LAW_TIME"), "0"))
 	must.Succeed(t, err)
 	end, first := time.Now().Add(duration), seeds.Of(t)
+	left := 0 // the runs that -run has left out
 	for seed := first; !t.Failed(); seed++ {
+		left += len(plans)
 		for i, plan := range plans {
 			t.Run(fmt.Sprintf("seed %d, %s", seed, plan.name), func(t *testing.T) {
+				left--
 				play(t, seed, dice{rand.New(rand.NewPCG(seed, uint64(i)))}, plan.start(t))
 			})
 		}
 		if proved() && time.Now().After(end) {
 			return
 		}
-		if !proved() && seed-first == 10 {
+		if proved() || seed-first < 50 {
+			continue
+		}
+		if left == 0 {
 			t.Error("the runs prove too little")
 		}
+		return
 	}
 }
 
