@@ -219,32 +219,22 @@ func RoleRemove(ctx context.Context, s *session.Session, c account.Registry, nam
 }
 
 func revokeRights(ctx context.Context, s *session.Session, c account.Registry, name string, asked rights) error {
-	// `pando cert` and `pando auth import` grant v2's directory /P together with /P/*. A listing of /P shows
-	// its values, and a TTL on /P would remove them. Without --init, a script may revoke /P next, which
-	// fails if the role has lost it. So the command only names what is left there.
-	dir, isDir := strings.CutSuffix(asked.pattern, "/*")
-	isDir = isDir && dir != ""
-	patternsInV2 := func(r *policy.Rules) []string {
-		if isDir && r.SelfManaged {
-			return []string{asked.pattern, dir}
-		}
-		return []string{asked.pattern}
-	}
 	return withdrawal{
 		change: func(r *policy.Rules) error {
-			if _, err := c.Role(ctx, name); err != nil {
+			role, err := c.Role(ctx, name)
+			if err != nil {
 				return err
 			}
-			if err := c.RevokeRole(ctx, name, asked.to(patternsInV2(r)...)); err != nil {
-				return err
+			less := asked.to(asked.pattern)
+			if !s.V3 && !s.Etcdctl {
+				less.Read = withDirectory(less.Read, role.Permissions.KV.Read, r)
+				less.Write = withDirectory(less.Write, role.Permissions.KV.Write, r)
 			}
-			if isDir && !r.SelfManaged && asked.anyIn(r.V2.Roles[name], dir) {
-				fmt.Fprintf(s.Err, "warning: the role still reaches those keys through their directory. To end that, run: %s\n",
-					console.CommandLine([]string{"pando", "role", "revoke", name, "--path", dir, asked.flag()}))
-			}
-			return nil
+			return c.RevokeRole(ctx, name, less)
 		},
-		inV2: func(r *policy.Rules) bool { return asked.anyIn(r.V2.Roles[name], patternsInV2(r)...) },
+		inV2: func(r *policy.Rules) bool {
+			return asked.anyIn(r.V2.Roles[name], withDirectory([]string{asked.pattern}, nil, r)...)
+		},
 		inV3: func(r *policy.Rules) (commands []v3Command) {
 			// v2's pattern stands for v3's prefix both with and without the first slash.
 			for _, pattern := range []string{asked.pattern, strings.TrimPrefix(asked.pattern, "/")} {
@@ -257,6 +247,23 @@ func revokeRights(ctx context.Context, s *session.Session, c account.Registry, n
 		},
 		done: "Role " + name + " updated",
 	}.run(ctx, s, c)
+}
+
+// withDirectory adds v2's directory /P to a revocation of /P/*. `pando cert` and `pando auth import`
+// grant both for one prefix, a listing of /P shows its values, and a TTL on /P would remove them.
+// Without --init, a role that lacks the same right to /P/* keeps /P, which another grant has given.
+func withDirectory(revoked, held []string, r *policy.Rules) []string {
+	all := slices.Clone(revoked)
+	for _, pattern := range revoked {
+		dir, isDir := strings.CutSuffix(pattern, "/*")
+		if !isDir || dir == "" {
+			continue
+		}
+		if r.SelfManaged || slices.Contains(held, pattern) {
+			all = append(all, dir)
+		}
+	}
+	return all
 }
 
 // UserPasswd asks for a user's new password, and sets it.

@@ -40,14 +40,41 @@ func TestCommandsNameWhatV3StillGrants(t *testing.T) {
 	clitest.Run(t, s, "-u root:pw user add ann:pw", "-u root:pw user remove ann")
 }
 
-func TestRevokeNamesTheDirectoryThatIsLeft(t *testing.T) {
+func TestRevokeUndoesAnImportedPrefix(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
+	file := clitest.Saved(t, "roles: {shop: {readwrite: [/shop/]}}\nusers: {bob: [shop]}\n")
+	clitest.Run(t, s, "set /shop/key secret", "user add root:pw", "user add bob:pw", "auth import "+file, "auth enable")
+	listing := clitest.At(s.Endpoint, "-u bob:pw -o json ls /shop")
+	clitest.Run(t, s, "-u root:pw role revoke shop --path /shop/* --write")
+	clitest.Says(t, 0, listing, "/shop/key")
+	clitest.Run(t, s, "-u root:pw role revoke shop --path /shop/* --read")
+	clitest.Says(t, 4, listing, "Insufficient credentials")
+	wantRights(t, s, "-u root:pw role get shop", "KV Read: KV Write:")
+}
+
+func TestRevokeSparesADirectoryOfAnotherGrant(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	clitest.Run(t, s, "role add shop", "role grant shop --path /shop/* --read", "role grant shop --path /shop --read")
-	const rest = "role revoke shop --path /shop --read"
-	clitest.Says(t, 0, clitest.At(s.Endpoint, "role revoke shop --path /shop/* --read"), "still reaches those keys", "pando "+rest+"\n")
-	clitest.Run(t, s, rest)
+	clitest.Run(t, s, "role add shop", "role grant shop --path /shop --readwrite", "role grant shop --path /shop/* --write")
+
+	// No prefix has given the right to read /shop, because the role may not read /shop/*.
+	clitest.Run(t, s, "role revoke shop --path /shop/* --readwrite")
+	wantRights(t, s, "role get shop", "KV Read: /shop KV Write:")
+	clitest.Says(t, 1, clitest.At(s.Endpoint, "role revoke shop --path /shop/* --read"), "Role not updated")
+
+	clitest.Run(t, s, "role grant shop --path /shop/* --read")
+	server.Pando(t, "etcdctl", "--endpoints", s.Endpoint, "role", "revoke", "shop", "--path", "/shop/*", "--read")
+	wantRights(t, s, "role get shop", "KV Read: /shop KV Write:")
+}
+
+func wantRights(t *testing.T, s *server.Server, line, want string) {
+	t.Helper()
+	if got := strings.Join(strings.Fields(clitest.Run(t, s, line)), " "); !strings.HasSuffix(got, want) {
+		t.Errorf("%s: %q, want %q", line, got, want)
+	}
 }
 
 func TestPasswdFailsIfTheOldPasswordOpensV3(t *testing.T) {
