@@ -31,6 +31,7 @@ type command struct {
 	name    string   // one word, or two: "member list"
 	also    []string // other names, which help does not show
 	words   string   // what follows the name, as help shows it; check takes the number of arguments from here
+	orFlags string   // the flags of a second mode, which get a usage line of their own
 	choices []string // what the first argument may be, for completion
 	about   string   // one line
 	more    string   // further paragraphs of the help
@@ -102,6 +103,9 @@ func treeCommands() []*command {
 			rules:   []rule{needs("--from", "--backup-key")},
 			example: "pando undo /config --before 4711     # an index that pando history prints\npando undo /config --to 10m --dry-run\npando undo /config --from pando.snap"},
 		{name: "backup", words: "FILE|DIR|-", about: "save everything that a running cluster has, verified", define: backupcmd.Backup, long: true,
+			orFlags: "--data-dir DIR --backup-dir COPY [--wal-dir DIR]",
+			more: "The second form copies a data directory, as etcd's client does. Its --backup-dir\n" +
+				"is not the server's flag of that name, which schedules backups.",
 			rules: []rule{
 				needs("--data-dir", "--backup-dir", "--wal-dir", "--backup-wal-dir"),
 				excludes("--data-dir", "FILE|DIR|-", "--keep", "--endpoints"),

@@ -26,6 +26,9 @@ func explain(con *console.Console, c *command) {
 		return
 	}
 	fmt.Fprintf(con.Out, "%s: %s\nusage: %s\n", c.name, c.about, synopsis(con, c))
+	if c.orFlags != "" {
+		fmt.Fprintf(con.Out, "       %s %s %s\n", con.Program(), c.name, c.orFlags)
+	}
 	for _, below := range commandsOf(con).group(c.name) {
 		fmt.Fprintf(con.Out, "       %s\n", synopsis(con, below))
 	}

@@ -55,3 +55,12 @@ func TestTheHelpOfGetFitsAScreen(t *testing.T) {
 		t.Errorf("want fewer than 24 lines, with the common flags in two:\n%s", help)
 	}
 }
+
+func TestTheUsageOfBackupHasBothModes(t *testing.T) {
+	help := printed(t, "help", "backup")
+	for _, usage := range []string{"pando backup [flags] FILE|DIR|-", "pando backup --data-dir DIR --backup-dir COPY"} {
+		if !strings.Contains(help, usage) {
+			t.Errorf("the help lacks %q:\n%s", usage, help)
+		}
+	}
+}
