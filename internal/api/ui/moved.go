@@ -5,7 +5,7 @@ package ui
 //
 // A browser keeps the anchor of its request, unless the new place has an anchor of its own.
 var movedPages = map[string]string{
-	"bench.md":                    "reference/bench.md",
+	"bench.md":                    "reference/performance.md#measure-a-server",
 	"compatibility.md":            "reference/compatibility.md",
 	"guarantees.md":               "reference/guarantees.md",
 	"helm.md":                     "reference/helm.md",
@@ -17,6 +17,7 @@ var movedPages = map[string]string{
 	"production.md":               "install.md#a-checklist-for-production",
 	"proxy.md":                    "reference/proxy.md",
 	"reference/additions.md":      "reference/api.md#additions-to-the-keys-api",
+	"reference/bench.md":          "reference/performance.md#measure-a-server",
 	"reference/clients.md":        "clients.md",
 	"reference/messages.md":       "reference/troubleshooting.md",
 	"reference/monitoring.md":     "monitoring.md",
