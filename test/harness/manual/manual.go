@@ -1,4 +1,4 @@
-// Package manual gives tests the code blocks of README.md and docs/.
+// Package manual gives tests the code blocks of README.md, docs/ and the chart's README.
 //
 // A block's name is the second word after its opening fence, as in "bash drill". Readers do not see
 // the name. Tests ask for blocks by name, so headings and prose may change, and blocks may move.
@@ -47,12 +47,12 @@ func Parse(page, text string) (all []Code) {
 	return all
 }
 
-// All returns the blocks of the README, the guide and the reference, page by page.
+// All returns the blocks of the README, the chart's README, the guide and the reference.
 func All(t testing.TB) (all []Code) {
 	t.Helper()
 	guide, _ := fs.Glob(repository, "docs/*.md") // the patterns are valid
 	reference, _ := fs.Glob(repository, "docs/reference/*.md")
-	for _, page := range slices.Concat([]string{"README.md"}, guide, reference) {
+	for _, page := range slices.Concat([]string{"README.md", "packaging/helm/pando/README.md"}, guide, reference) {
 		text, err := fs.ReadFile(repository, page)
 		must.Succeed(t, err)
 		all = append(all, Parse(page, string(text))...)

@@ -2,20 +2,28 @@ package docs
 
 import (
 	"regexp"
-	"slices"
+	"strings"
 	"testing"
 )
 
-func TestEachAlertHasASection(t *testing.T) {
-	names := func(page, pattern string) (found []string) {
-		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(readPage(t, page), -1) {
-			found = append(found, match[1])
-		}
-		return found
+// pageOfAlert finds a page of the manual, and its heading, in an alert's text.
+var pageOfAlert = regexp.MustCompile(`(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+
+func TestEachAlertSaysWhatToDo(t *testing.T) {
+	alerts := strings.Split(readPage(t, "docs/alerts.yml"), "- alert: ")[1:]
+	if len(alerts) == 0 {
+		t.Fatal("no alert was found")
 	}
-	alerts := names("docs/alerts.yml", `- alert: (\w+)`)
-	sections := names("docs/reference/troubleshooting.md", `(?m)^### (Pando\w+)$`)
-	if len(alerts) == 0 || !slices.Equal(alerts, sections) {
-		t.Errorf("the alerts are\n%v\nbut troubleshooting.md explains\n%v", alerts, sections)
+	for _, alert := range alerts {
+		name, _, _ := strings.Cut(alert, "\n")
+		if !strings.Contains(alert, "description: ") {
+			t.Errorf("%s has no description", name)
+		}
+		for _, place := range pageOfAlert.FindAllStringSubmatch(alert, -1) {
+			headings := anchors(readPage(t, place[1]))
+			if place[2] != "" && !headings[place[2]] {
+				t.Errorf("%s names %s, and there is no such heading", name, place[0])
+			}
+		}
 	}
 }

@@ -32,7 +32,7 @@ func anchors(page string) map[string]bool {
 // TestLinks: what a page links to is in the repository, the heading too.
 func TestLinks(t *testing.T) {
 	pages := []string{
-		"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md",
+		"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "packaging/helm/pando/README.md",
 		"test/README.md", "test/clients/README.md", "test/harness/README.md",
 	}
 	err := filepath.WalkDir(filepath.Join(root, "docs"), func(path string, _ fs.DirEntry, err error) error {

@@ -19,7 +19,7 @@ pando/data-dir: {{ .Values.dataDir }}
   {{- $dir := get $old "pando/data-dir" }}
   {{- $replicas := get $old "pando/replicas" | int }}
   {{- if not $url }}
-    {{- fail (printf "the StatefulSet %s is not this chart's. To move from Bitnami's chart, see docs/reference/containers.md" .metadata.name) }}
+    {{- fail (printf "the StatefulSet %s is not this chart's. To move from Bitnami's chart, see this chart's README" .metadata.name) }}
   {{- else if ne $url (get $new "pando/first-peer-url") }}
     {{- fail (printf "the members know each other by URLs such as %s, so TLS and clusterDomain have to stay as they are. To change them, install another release and restore a backup there (docs/reference/helm.md)" $url) }}
   {{- else if ne $dir $.Values.dataDir }}
