@@ -21,9 +21,9 @@ pando/data-dir: {{ .Values.dataDir }}
   {{- if not $url }}
     {{- fail (printf "the StatefulSet %s is not this chart's. To move from Bitnami's chart, see this chart's README" .metadata.name) }}
   {{- else if ne $url (get $new "pando/first-peer-url") }}
-    {{- fail (printf "the members know each other by URLs such as %s, so TLS and clusterDomain have to stay as they are. To change them, install another release and restore a backup there (docs/reference/helm.md)" $url) }}
+    {{- fail (printf "the members know each other by URLs such as %s, so TLS and clusterDomain have to stay as they are. To change them, install another release and restore a backup there (see the chart's README)" $url) }}
   {{- else if ne $dir $.Values.dataDir }}
-    {{- fail (printf "the data is in %s, so dataDir has to stay that. Only a restore changes it (docs/reference/helm.md)" $dir) }}
+    {{- fail (printf "the data is in %s, so dataDir has to stay that. Only a restore changes it (see the chart's README)" $dir) }}
   {{- else if and $volumes (ne $replicas (int $.Values.replicas)) }}
     {{- fail "both replicas and persistence differ from the running cluster's: change one at a time" }}
   {{- else if $volumes }}

@@ -16,10 +16,10 @@ the volumes have {{ $size }}, and an upgrade alone cannot make them {{ $new.size
 {{- end }}
   {{ $kubectl }} delete statefulset {{ $name }} --cascade=orphan
   (repeat this upgrade)
-If the storage class cannot expand volumes, replace them (docs/reference/helm.md#grow-the-volumes).
+If the storage class cannot expand volumes, replace them (see "Grow the volumes" in the chart's README).
 {{- else if or $growth (not $sameClass) -}}
 the volumes have persistence.size={{ $size }} and persistence.storageClass={{ quote $class }}, and cannot shrink or change their class.
-Keep these values, or replace the volumes (docs/reference/helm.md#grow-the-volumes).
+Keep these values, or replace the volumes (see "Grow the volumes" in the chart's README).
 {{- end }}
 {{- end }}
 
