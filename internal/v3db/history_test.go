@@ -155,3 +155,39 @@ func TestWhenTheHistoryIsCompactedEarly(t *testing.T) {
 		}
 	}
 }
+
+// The HTTP server reserves on its poller unless NearQuota warns it. A compaction there would stall all connections.
+func TestNearQuotaWarnsOfEachWaitForRoom(t *testing.T) {
+	small := &store.Command{Method: store.MethodPut, Path: "/1/s/k", Val: "v"}
+	firstTTL := &store.Command{Method: store.MethodPut, Path: "/1/s", Dir: true, PrevExist: new(true), Expiration: 1 << 62}
+	for name, c := range map[string]struct {
+		keys     int // below /s
+		proposed cost
+		command  *store.Command
+		waits    bool
+	}{
+		"far from the memory":         {keys: 10, command: small},
+		"a TTL for a few keys":        {keys: 10, command: firstTTL},
+		"a TTL for many keys":         {keys: 3400, command: firstTTL, waits: true},
+		"behind a proposal of keys":   {keys: 10, proposed: cost{index: 2 << 20}, command: small, waits: true},
+		"behind a proposal of values": {keys: 10, proposed: cost{values: 1 << 30}, command: small, waits: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newTight(t, 5<<20, 1<<30)
+			must.Return(t)(d.Share(d.Applied()+1, 1, share.Begins("/s", "")))
+			var puts []*pb.InternalRaftRequest
+			for n := range c.keys {
+				puts = append(puts, putting(fmt.Sprint("/s/", n), ""))
+			}
+			mustApply(t, d.Database, inOneTxn(puts...))
+			mustApply(t, d.Database, putting(strings.Repeat("n", 300_000), ""))
+			mustApply(t, d.Database, deleting("n", "o"))
+			d.space.reserved(c.proposed)
+			warned := d.NearQuota()
+			_, _ = d.Reserve(c.command) // it may be refused after the wait
+			if waited := len(d.compactions) > 0; waited != c.waits || warned != c.waits {
+				t.Errorf("Reserve has waited: %t, and NearQuota has warned: %t, want %t", waited, warned, c.waits)
+			}
+		})
+	}
+}

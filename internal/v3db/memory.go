@@ -32,6 +32,9 @@ func nameMemory(length int) int64 {
 // deletes shared keys takes that much again for v2's events.
 func deletionWork(keys, nameBytes int64) int64 { return 700*keys + 3*nameBytes }
 
+// workPerKeyByte is the most deletionWork for each byte that a key counts.
+const workPerKeyByte = 4
+
 // indexMemory counts the bytes of mvcc's index, for one file. The lock of the file's write
 // transaction guards the calls of its methods. Any goroutine may read the atomic fields.
 type indexMemory struct {
@@ -150,9 +153,8 @@ func (p *Space) Memory() (all, history int64) {
 	if p.expiries.sharing.Any() {
 		ends *= 2 // the keys may be shared
 	}
-	// The room for work is never less than this. Deleting a key takes at most four times its count,
-	// so a member with few keys need not visit them.
-	if spare := p.account.LeastForWork(); 4*keys > spare {
+	// The room for work is never less than this. So a member with few keys need not visit them.
+	if spare := p.account.LeastForWork(); workPerKeyByte*keys > spare {
 		ends += max(0, p.expiries.memory()-spare)
 	}
 	return keys + history + p.leases.memory() + ends, history

@@ -204,8 +204,15 @@ func (d *Database) reserveShared(need cost) (release func(), err error) {
 	return func() { d.space.release(need) }, nil
 }
 
-// NearQuota reports whether Reserve may have to wait for a commit or a compaction to judge a put.
+// NearQuota reports whether Reserve may have to wait for a commit or a compaction to judge a small
+// put. It counts the proposals under way, and the worst that such a put can cost: a TTL for all keys.
 func (d *Database) NearQuota() bool {
+	proposed := d.space.reserved(cost{})
+	used, bound := d.space.account.Usage()
+	expiry := max(0, workPerKeyByte*d.space.index.Load().keys.Load()-usualEnd)
+	if float64(used+proposed.index+expiry) > crowded*float64(bound) {
+		return true
+	}
 	quota := d.options.QuotaBytes
-	return d.space.fullness() > crowded || (quota > 0 && d.Size()+maxUnsaved > quota/4*3)
+	return quota > 0 && d.Size()+maxUnsaved+proposed.values > quota/4*3
 }
