@@ -154,7 +154,7 @@ func (d *Database) Lessor() *Leases { return d.lessor }
 // Space knows the room for writes.
 func (d *Database) Space() *Space { return &d.space }
 
-// Fanout says which events the watchers have to read from the history.
+// Fanout knows the watches, and has the events that mvcc could not copy for them.
 func (d *Database) Fanout() *Fanout { return d.fanout }
 
 // Begin says where the log begins and ends. index is that of the v2 snapshot that was restored, and belongs says whether

@@ -35,6 +35,7 @@
 //	memory.go         the memory of keys and of deletions
 //	expiries.go       the memory that is kept for the expiry of shared directories
 //	fanout.go         events that are too many for mvcc to copy for each watcher
+//	withheld.go       the one copy of such events that all streams share
 //	treequota.go    room in the v2 quota for shared keys
 //	cost.go           how much an entry writes, and its memory
 //	disk.go           waiting for room on the disk

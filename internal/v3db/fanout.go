@@ -1,45 +1,40 @@
 package v3db
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
-	"slices"
-	"sort"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/pkg/v3/adt"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"go.etcd.io/etcd/server/v3/storage/schema"
-
-	"pando/internal/wait"
-	"pando/store/share"
 )
 
 // Fanout bounds the memory of mvcc's events. Any goroutine may use it.
 //
-// mvcc copies each event for each watcher, all at once. It does so when a revision is committed, and
-// when watchers catch up from the file. If the copies might not fit, the changes are withheld: mvcc
-// does not see them, and takes its watchers past them. Each stream learns of that from its
-// WithheldCursor, and reads the changes from the history, within the clients' budget. So no write
-// depends on the watchers, and no write waits for a stream.
+// mvcc copies each event for each of its watchers, all at once. It does so when a revision is
+// committed, and when watchers catch up from the file. If the copies would not fit, the changes are
+// withheld: mvcc does not see them, and takes its watchers past them. Fanout keeps one copy for all
+// streams instead: see withheld.go. So no write depends on the watchers, or waits for a stream.
 type Fanout struct {
-	room         int64 // bytes for the copies
+	room         int64 // bytes for mvcc's copies, and again for the withheld events
 	rangeWatches atomic.Int64
 
-	mu     sync.Mutex
-	latest *Withheld // never nil
+	// committing is held from the count of a commit's copies to its end, so that no watch begins between them.
+	committing sync.RWMutex
+
+	mu     sync.Mutex       // a catch-up takes it under mvcc's lock
+	ranges adt.IntervalTree // of *WatchedRange
+	coming *Withheld        // not yet ready
+	kept   []keptEvents     // the oldest first
 }
 
 const (
 	// copyMemory is the bytes of mvcc's copy of an event.
 	copyMemory = 100
-	// ShortQueue is how many responses with several events a stream may leave in mvcc's queue.
+	// ShortQueue is how many responses a stream can always leave in mvcc's queue.
 	ShortQueue = 16
 	// mvcc lets at most catchUpWatches catch up at a time, each by at most catchUpRevisions.
 	catchUpWatches   = 512
@@ -47,74 +42,204 @@ const (
 )
 
 func newFanout(memoryBytes int64) *Fanout {
-	start := &Withheld{shown: make(chan struct{}), followed: make(chan struct{})}
-	close(start.shown)
-	return &Fanout{room: memoryBytes / 16, latest: start}
+	return &Fanout{room: memoryBytes / 16, ranges: adt.NewIntervalTree(), coming: newWithheld()}
 }
 
-// CountWatch counts a watch that mvcc begins to serve (sign is 1), or stops serving (-1). A watch of
-// a single key has no end, and gets only one event of a revision.
-func (f *Fanout) CountWatch(end []byte, sign int64) {
-	if len(end) > 0 {
+// WatchedRange is a key or a range of keys. All its watches share it.
+type WatchedRange struct {
+	keys    adt.Interval
+	single  bool // one key, whose watches get only one event of a revision
+	watches int64
+}
+
+// Watch has to be called before mvcc serves a watch, and Unwatch when that has ended.
+func (f *Fanout) Watch(key, end []byte) *WatchedRange {
+	r := &WatchedRange{keys: adt.NewBytesAffineInterval(key, RangeEnd(end)), single: len(end) == 0}
+	if r.single {
+		r.keys = adt.NewBytesAffinePoint(key)
+	}
+	f.committing.RLock()
+	defer f.committing.RUnlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if known := f.ranges.Find(r.keys); known != nil {
+		r = known.Val.(*WatchedRange)
+	} else {
+		f.ranges.Insert(r.keys, r)
+	}
+	f.count(r, 1)
+	return r
+}
+
+// Unwatch undoes Watch.
+func (f *Fanout) Unwatch(r *WatchedRange) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.count(r, -1)
+	if r.watches == 0 {
+		f.ranges.Delete(r.keys)
+	}
+}
+
+func (f *Fanout) count(r *WatchedRange, sign int64) {
+	r.watches += sign
+	if !r.single {
 		f.rangeWatches.Add(sign)
 	}
+}
+
+// MayQueue reports whether each watch could have a queue of so many responses in mvcc, each with so
+// many events.
+func (f *Fanout) MayQueue(responses, events int) bool {
+	return f.fits(responses, int64(events-1)*f.rangeWatches.Load())
+}
+
+// fits reports whether there is room for the copies of so many revisions. The first event of a
+// response is no such copy: it belongs to the memory of the watch.
+func (f *Fanout) fits(revisions int, copies int64) bool {
+	return int64(revisions)*copies*copyMemory <= f.room
+}
+
+// AwaitCommit returns when mvcc has ended each commit whose changes were withheld before the call.
+func (f *Fanout) AwaitCommit() {
+	f.committing.RLock()
+	defer f.committing.RUnlock()
+}
+
+// end ends a transaction, which hands its changes to the watchers unless their copies are too many.
+func (f *Fanout) end(tx mvcc.TxnWrite) {
+	if changes := tx.Changes(); !f.MayQueue(ShortQueue, len(changes)) {
+		f.committing.Lock()
+		defer f.committing.Unlock()
+		f.withholdIfWide(tx.Rev()+1, changes)
+	}
+	tx.End()
 }
 
 // unwatched is a change that no watch sees: mvcc sorts the empty key behind the end of all ranges.
 var unwatched = &mvccpb.KeyValue{CreateRevision: 1}
 
-// end ends a transaction, which hands its changes to the watchers unless they are too many.
-func (f *Fanout) end(tx mvcc.TxnWrite) {
-	changes := tx.Changes()
-	if int64(len(changes)-1)*f.rangeWatches.Load()*ShortQueue*copyMemory > f.room {
-		names := make([][]byte, len(changes))
-		for i, kv := range changes {
-			names[i], changes[i] = kv.Key, unwatched
+// withholdIfWide counts the copies of a revision. If they are too many, it withholds the changes,
+// and overwrites them.
+func (f *Fanout) withholdIfWide(revision int64, changes []*mvccpb.KeyValue) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := newSurvey(f.ranges)
+	var watched []*mvccpb.KeyValue
+	for _, kv := range changes {
+		if s.add(kv.Key, revision, typeOf(kv)) {
+			watched = append(watched, kv)
 		}
-		committed := make(chan struct{})
-		defer close(committed)
-		f.withhold(&Withheld{First: tx.Rev() + 1, Last: tx.Rev() + 1, spans: spansOf(names), shown: committed})
 	}
-	tx.End()
+	if f.fits(ShortQueue, s.copies-s.watches) {
+		return
+	}
+	events := make([]*mvccpb.Event, len(watched))
+	for i, kv := range watched {
+		kv.ModRevision = revision // a deletion lacks it
+		events[i] = &mvccpb.Event{Type: typeOf(kv), Kv: kv}
+	}
+	f.withhold(revision, s, events)
+	for i := range changes {
+		changes[i] = unwatched
+	}
 }
 
-// LongCatchUp is the number of records from which a catch-up is always withheld, because even their
-// list might not fit.
-func (f *Fanout) LongCatchUp() int64 { return f.room/(KeyOverhead+copyMemory) + 1 }
+func typeOf(change *mvccpb.KeyValue) mvccpb.Event_EventType {
+	if change.CreateRevision == 0 {
+		return mvccpb.Event_DELETE
+	}
+	return mvccpb.Event_PUT
+}
 
-// catchUp reads the records from one revision up to another for so many watchers that lag. It withholds
-// the records if they are too many. mvcc's lock is held, so no watch begins meanwhile.
-func (f *Fanout) catchUp(tx backend.UnsafeReader, from, to []byte, watches int64) (changes, records [][]byte) {
-	most := f.LongCatchUp()
-	changes, records = tx.UnsafeRange(schema.Key, from, to, most)
-	switch {
-	case int64(len(changes)) >= most:
-		f.withhold(&Withheld{First: revisionOf(from), Last: revisionOf(to) - 1, spans: []nameSpan{allNames}})
-	case catchUpMemory(watches, changes, records) > f.room:
-		names := make([][]byte, len(records))
-		for i, record := range records {
-			names[i] = recordField(record, keyField)
+// listRevisions lists the records of whole revisions from first on, and says how far they reach.
+type listRevisions func(first, last int64) (changes, records [][]byte, upTo int64)
+
+// catchUp reads some revisions for so many watchers that lag, and returns the records that any watch
+// covers. It withholds them if they or their copies are too many. mvcc's lock is held.
+func (f *Fanout) catchUp(list listRevisions, first, last, lagging int64) (changes, records [][]byte) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := newSurvey(f.ranges)
+	var size int64
+	for first <= last {
+		names, values, upTo := list(first, min(last, first+HistoryWindow-1))
+		for i, change := range names {
+			if !s.add(recordField(values[i], keyField), revisionOf(change), typeOfRecord(change)) {
+				continue
+			}
+			size += int64(len(values[i]) + 2*KeyOverhead)
+			if size <= f.room {
+				changes, records = append(changes, change), append(records, values[i])
+			}
 		}
-		f.withhold(&Withheld{First: revisionOf(from), Last: revisionOf(to) - 1, spans: spansOf(names)})
-	default:
+		first = upTo + 1
+	}
+	if size+min(s.copies, mostCopies(lagging, changes))*copyMemory <= f.room {
 		return changes, records
 	}
+	var events []*mvccpb.Event
+	if size <= f.room {
+		for i, change := range changes {
+			events = append(events, eventOf(change, records[i]))
+		}
+	}
+	f.withhold(last, s, events)
 	return nil, nil
 }
 
-// catchUpMemory is the most bytes that mvcc needs to hand records to so many watchers.
-func catchUpMemory(watches int64, changes, records [][]byte) int64 {
-	var size, revisions, further int64
+// mostCopies is how many copies mvcc makes of some changes if each lagging watcher covers them all.
+func mostCopies(lagging int64, changes [][]byte) int64 {
+	var revisions, further int64
 	for i, change := range changes {
-		size += int64(len(records[i]) + KeyOverhead)
 		if i == 0 || revisionOf(change) != revisionOf(changes[i-1]) {
 			revisions++
 		} else {
 			further++
 		}
 	}
-	copies := min(watches, catchUpWatches) * (min(revisions, catchUpRevisions) + further)
-	return size + copies*copyMemory
+	return min(lagging, catchUpWatches) * (min(revisions, catchUpRevisions) + further)
+}
+
+// survey finds the watched ranges that some changes touch. Its user holds Fanout.mu.
+type survey struct {
+	ranges  adt.IntervalTree
+	touched map[*WatchedRange]*touch
+	changes int   // that any range covers
+	watches int64 // of the touched ranges
+	copies  int64 // if each watch gets each of its changes
+}
+
+// touch says which changes of a survey lie in one range.
+type touch struct {
+	begin, end int      // they are among these changes
+	first      int64    // the revision of the first change
+	last       [2]int64 // the revision of the last change of each type, or 0
+}
+
+func newSurvey(ranges adt.IntervalTree) *survey {
+	return &survey{ranges: ranges, touched: map[*WatchedRange]*touch{}}
+}
+
+// add notes the next change, and reports whether any range covers it.
+func (s *survey) add(key []byte, revision int64, kind mvccpb.Event_EventType) (covered bool) {
+	s.ranges.Visit(adt.NewBytesAffinePoint(key), func(found *adt.IntervalValue) bool {
+		r := found.Val.(*WatchedRange)
+		t := s.touched[r]
+		if t == nil {
+			t = &touch{begin: s.changes, first: revision}
+			s.touched[r] = t
+			s.watches += r.watches
+		}
+		t.end, t.last[kind] = s.changes+1, revision
+		s.copies += r.watches
+		covered = true
+		return true
+	})
+	if covered {
+		s.changes++
+	}
+	return covered
 }
 
 // slowWatchers is mvcc's gauge of the watchers that lag, which is all that mvcc tells of them. The
@@ -133,89 +258,4 @@ func laggingWatches() int64 {
 	var now dto.Metric
 	_ = slowWatchers().Write(&now) // a gauge never fails
 	return int64(now.GetGauge().GetValue())
-}
-
-// Withheld is some revisions whose changes mvcc has not handed to all its watchers.
-type Withheld struct {
-	First, Last int64
-	spans       []nameSpan // sorted
-
-	shown    chan struct{} // closed once a new watch begins behind these and all earlier changes
-	followed chan struct{} // closed when next is set
-	next     *Withheld
-}
-
-// nameSpan has the least and the greatest of some names, each cut to spanNameBytes.
-type nameSpan struct{ first, last string }
-
-// A Withheld has at most maxSpans spans.
-const (
-	maxSpans      = 256
-	spanNameBytes = 256
-)
-
-func cutName(name []byte) []byte { return name[:min(len(name), spanNameBytes)] }
-
-var allNames = nameSpan{last: strings.Repeat("\xff", spanNameBytes)}
-
-// spansOf sorts names, and divides them into spans.
-func spansOf(names [][]byte) (spans []nameSpan) {
-	slices.SortFunc(names, bytes.Compare)
-	names = slices.CompactFunc(names, bytes.Equal)
-	for part := range slices.Chunk(names, (len(names)-1)/maxSpans+1) {
-		spans = append(spans, nameSpan{string(cutName(part[0])), string(cutName(part[len(part)-1]))})
-	}
-	return spans
-}
-
-// withhold tells the streams of changes. Those of a catch-up need no shown of their own, but they
-// may have overtaken a commit that waits for mvcc's lock.
-func (f *Fanout) withhold(w *Withheld) {
-	w.followed = make(chan struct{})
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	w.shown = cmp.Or(w.shown, f.latest.shown)
-	f.latest.next = w
-	close(f.latest.followed)
-	f.latest = w
-}
-
-// Concerns reports whether a watch of a range may have missed one of the changes.
-func (w *Withheld) Concerns(key, end []byte) bool {
-	from := cutName(key)
-	i := sort.Search(len(w.spans), func(i int) bool { return w.spans[i].last >= string(from) })
-	switch {
-	case i == len(w.spans):
-		return false
-	case len(end) == 0:
-		return w.spans[i].first <= string(key)
-	}
-	return string(end) == share.NoEnd || w.spans[i].first < string(end)
-}
-
-// WithheldCursor is how far a stream has followed the withheld changes. It keeps the later ones in
-// memory, so its owner has to call Next whenever the cursor is Ready.
-type WithheldCursor struct{ at *Withheld }
-
-// Follow returns a cursor for the watches that begin after the call.
-func (f *Fanout) Follow() WithheldCursor {
-	f.mu.Lock()
-	latest := f.latest
-	f.mu.Unlock()
-	<-latest.shown
-	return WithheldCursor{latest}
-}
-
-// Ready is closed when Next has a result. That is before mvcc sends any response that passes over
-// the withheld changes.
-func (c *WithheldCursor) Ready() <-chan struct{} { return c.at.followed }
-
-// Next returns the next withheld changes, or nil. No watch that begins afterwards is concerned.
-func (c *WithheldCursor) Next() *Withheld {
-	if !wait.Closed(c.at.followed) {
-		return nil
-	}
-	c.at = c.at.next
-	<-c.at.shown
-	return c.at
 }

@@ -81,6 +81,9 @@ func (p *RangeParts) readKeys(ctx context.Context, tx *chargedRead) (keys []*mvc
 // ShortBatch is about how many bytes of history a watch is sent at a time while memory is short.
 const ShortBatch = 1 << 20
 
+// HistoryWindow is how many revisions are looked at for one part of the history.
+const HistoryWindow = 4096
+
 // HistoryPart is what a watch sees up to a revision.
 type HistoryPart struct {
 	Events []*mvccpb.Event
@@ -154,10 +157,17 @@ func covers(from, end, key []byte) bool {
 
 // eventOf decodes a change. The record of a deletion has the key alone.
 func eventOf(change, record []byte) *mvccpb.Event {
-	e := &mvccpb.Event{Kv: &mvccpb.KeyValue{}}
+	e := &mvccpb.Event{Type: typeOfRecord(change), Kv: &mvccpb.KeyValue{}}
 	_ = proto.Unmarshal(record, e.Kv) // mvcc has written it, or decoded it when it opened the file
-	if mvcc.IsTombstone(change) {
-		e.Type, e.Kv.ModRevision = mvccpb.Event_DELETE, mvcc.BytesToRev(change).Main
+	if e.Type == mvccpb.Event_DELETE {
+		e.Kv.ModRevision = revisionOf(change)
 	}
 	return e
+}
+
+func typeOfRecord(change []byte) mvccpb.Event_EventType {
+	if mvcc.IsTombstone(change) {
+		return mvccpb.Event_DELETE
+	}
+	return mvccpb.Event_PUT
 }

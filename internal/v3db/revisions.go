@@ -37,16 +37,22 @@ type scanTx struct {
 func (t *scanTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64) (keys, values [][]byte) {
 	scansKeys := bucket.ID() == schema.Key.ID() && end != nil
 	if scansKeys && limit == 0 {
-		keys, values = t.d.fanout.catchUp(t.ReadTx, key, end, t.lagging())
-	} else {
-		keys, values = t.ReadTx.UnsafeRange(bucket, key, end, limit)
+		return t.d.fanout.catchUp(t.list, revisionOf(key), revisionOf(end)-1, t.lagging())
 	}
+	keys, values = t.ReadTx.UnsafeRange(bucket, key, end, limit)
 	t.d.checkRevisions(bucket, keys)
-	if scansKeys && limit > 0 && revisionOf(end) == math.MaxInt64 {
+	if scansKeys && revisionOf(end) == math.MaxInt64 {
 		t.memory.found(keys, values) // only the index is read in parts up to the last possible revision
 		dropValues(values)
 	}
 	return keys, values
+}
+
+// list is a listRevisions.
+func (t *scanTx) list(first, last int64) (changes, records [][]byte, upTo int64) {
+	changes, records, upTo = firstRevisions(t.ReadTx, first, last)
+	t.d.checkRevisions(schema.Key, changes)
+	return changes, records, upTo
 }
 
 // lagging counts the watchers of a catch-up, under mvcc's lock.

@@ -17,7 +17,7 @@
 //	watchfeed.go      their events, and pausing them while a client does not read
 //	watchsend.go      sending events within the budget, encoded once for all watches
 //	watchhistory.go   reading a history that is too large for mvcc
-//	watchwithheld.go  finding the watches whose events were too many for mvcc
+//	watchwithheld.go  sending the events that were too many for mvcc
 //	recheck.go        ending quiet watches whose users have lost their rights
 //	lease.go          leases
 //	primary.go        the leader counts their time and ends them

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -48,16 +47,18 @@ type watcher struct {
 	id       int64
 	key, end []byte
 	filters  []mvcc.FilterFunc
-	from     int64        // the revision at which the feed starts it
-	created  int64        // the revision in the header of its creation
-	next     int64        // the feed has got all its events before this revision
-	missed   int64        // the first revision that mvcc may have withheld from it, or 0
-	inner    mvcc.WatchID // see feed.running
-	cost     int64        // in the budget
+	from     int64              // the revision at which the feed starts it
+	created  int64              // the revision in the header of its creation
+	next     int64              // the feed has got all its events before this revision
+	rewinds  int                // see feed.rewind
+	watched  *v3db.WatchedRange // while it runs
+	inner    mvcc.WatchID       // see feed.running
+	cost     int64              // in the budget
 	permit   watchPermit
 
 	previous, fragments bool
 	progress            bool // it wants to hear that nothing has happened
+	askedProgress       bool // mvcc's next report of its progress is for the client
 	quiet               bool // nothing was sent since the last time
 	cancelled           bool
 }
@@ -233,7 +234,7 @@ func (w *watches) cancel(id int64) error {
 func (w *watches) remove(watch *watcher) {
 	watch.cancelled = true
 	w.feed.stop(watch)
-	w.feed.behind = slices.DeleteFunc(w.feed.behind, func(other *watcher) bool { return other == watch })
+	w.feed.dequeue(watch)
 	delete(w.byID, watch.id)
 	w.client.Watching(-1)
 	w.s.options.Budget.CloseWatch(watch.cost)
@@ -333,6 +334,7 @@ func (w *watches) tellProgress() error {
 		switch {
 		case !watch.progress || !watch.quiet:
 		case w.feed.runs(watch):
+			watch.askedProgress = true
 			w.feed.source.RequestProgress(watch.inner)
 		case w.feed.source == nil && watch.from <= v3db.FirstRevision:
 			if err := w.send(&pb.WatchResponse{Header: w.s.header(v3db.FirstRevision), WatchId: id}); err != nil {

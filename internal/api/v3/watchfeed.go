@@ -3,9 +3,9 @@ package v3
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
 	"pando/internal/security/budget"
@@ -38,8 +38,8 @@ type feed struct {
 	// lostProgress says that a report on the progress of all watches was dropped.
 	lostProgress bool
 
-	withheld v3db.WithheldCursor // see watchwithheld.go
-	missing  map[*watcher]bool   // the running watches that have missed changes
+	withheld *v3db.Withheld          // the next changes that mvcc will not see: see watchwithheld.go
+	gaps     map[*watcher][]v3db.Gap // of running watches; no response has passed over them yet
 	probeDue <-chan time.Time
 
 	blocked   *time.Timer   // runs collect
@@ -50,12 +50,16 @@ type feed struct {
 type update struct {
 	mvcc.WatchResponse
 	watch *watcher
+
+	gaps     []v3db.Gap // are sent first
+	onlyGaps bool       // the response itself is not sent
+	rewinds  int        // of the watch, when the response came
 }
 
 func newFeed(c *core, account *budget.Account) *feed {
 	f := &feed{
 		running: map[mvcc.WatchID]*watcher{}, hold: budget.Hold{Account: account},
-		withheld: c.db.Fanout().Follow(), missing: map[*watcher]bool{},
+		withheld: c.db.Fanout().Follow(), gaps: map[*watcher][]v3db.Gap{},
 		unblocked: make(chan struct{}), core: c,
 	}
 	f.blocked = time.AfterFunc(time.Hour, f.collect)
@@ -70,7 +74,7 @@ func (f *feed) close() {
 	}
 	f.source.Close()
 	for _, w := range f.running {
-		f.core.db.Fanout().CountWatch(w.end, -1)
+		f.core.db.Fanout().Unwatch(w.watched)
 	}
 	for r := range f.source.Chan() {
 		mvcc.ReportEventReceived(len(r.Events))
@@ -79,27 +83,20 @@ func (f *feed) close() {
 
 // start serves a watch from its revision on.
 func (f *feed) start(w *watcher) error {
-	readsItself := w.missed != 0 || (w.from != 0 && f.historyTooLarge(w.from))
-	if !readsItself {
+	if w.from == 0 || !f.historyTooLarge() {
 		return f.handOver(w)
 	}
-	w.missed = 0
 	f.behind = append(f.behind, w)
 	return nil
 }
 
-// historyTooLarge reports whether the history from a revision on could take more than half of the
-// clients' memory, or would be withheld. In the latter case all other watches would read it too.
-func (f *feed) historyTooLarge(from int64) bool {
-	db := f.core.db
-	if db.Revision()-from >= db.Fanout().LongCatchUp() {
-		return true
-	}
-	return db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
+// historyTooLarge reports whether the history could take more than half of the clients' memory.
+func (f *feed) historyTooLarge() bool {
+	return f.core.db.Size() > f.core.options.Budget.Usage().Limit.Memory/2
 }
 
 // lags reports whether there are watches that mvcc does not know to be behind.
-func (f *feed) lags() bool { return len(f.paused)+len(f.behind)+len(f.missing) > 0 }
+func (f *feed) lags() bool { return len(f.paused)+len(f.behind)+len(f.gaps) > 0 }
 
 // historyDue is ready while a watch can be sent its next part of the history.
 func (f *feed) historyDue() <-chan struct{} {
@@ -111,12 +108,14 @@ func (f *feed) historyDue() <-chan struct{} {
 
 // handOver has mvcc serve a watch from its revision on.
 func (f *feed) handOver(w *watcher) (err error) {
-	end := v3db.RangeEnd(w.end)
-	if w.inner, err = f.source.Watch(context.Background(), 0, w.key, end, w.from, w.filters...); err == nil {
-		f.running[w.inner], w.next = w, cmp.Or(w.from, w.next)
-		f.core.db.Fanout().CountWatch(w.end, 1)
+	w.watched = f.core.db.Fanout().Watch(w.key, w.end)
+	w.inner, err = f.source.Watch(context.Background(), 0, w.key, v3db.RangeEnd(w.end), w.from, w.filters...)
+	if err != nil {
+		f.core.db.Fanout().Unwatch(w.watched)
+		return err
 	}
-	return err
+	f.running[w.inner], w.next = w, cmp.Or(w.from, w.next)
+	return nil
 }
 
 func (f *feed) runs(w *watcher) bool { return f.running[w.inner] == w }
@@ -124,10 +123,16 @@ func (f *feed) runs(w *watcher) bool { return f.running[w.inner] == w }
 func (f *feed) stop(w *watcher) {
 	if f.runs(w) {
 		delete(f.running, w.inner)
-		delete(f.missing, w)
-		f.core.db.Fanout().CountWatch(w.end, -1)
+		delete(f.gaps, w)
+		f.core.db.Fanout().Unwatch(w.watched)
 		_ = f.source.Cancel(w.inner) // it exists
 	}
+}
+
+// dequeue lets a watch that does not run wait for nothing any more.
+func (f *feed) dequeue(w *watcher) {
+	same := func(other *watcher) bool { return other == w }
+	f.paused, f.behind = slices.DeleteFunc(f.paused, same), slices.DeleteFunc(f.behind, same)
 }
 
 // pause stops a watch that has not been sent the events from a revision on.
@@ -144,9 +149,6 @@ func (f *feed) resume() error {
 	}
 	f.drain() // a report of progress in there would skip the missed events
 	for _, w := range f.paused {
-		if w.cancelled {
-			continue
-		}
 		if err := f.start(w); err != nil {
 			return err
 		}
@@ -185,11 +187,18 @@ func (f *feed) identify(r mvcc.WatchResponse) (update, bool) {
 	mvcc.ReportEventReceived(len(r.Events))
 	f.noteWithheld()
 	if r.WatchID == noWatcher {
-		f.lostProgress = f.lostProgress || f.lags()
-		return update{r, nil}, !f.lags()
+		return update{WatchResponse: r}, f.mayTellProgress()
 	}
-	w := f.running[r.WatchID]
-	return update{r, w}, w != nil && f.advance(w, r)
+	if w := f.running[r.WatchID]; w != nil {
+		return f.advance(w, r)
+	}
+	return update{}, false
+}
+
+// mayTellProgress reports whether mvcc's report on the progress of all watches is true.
+func (f *feed) mayTellProgress() bool {
+	f.lostProgress = f.lostProgress || f.lags()
+	return !f.lags()
 }
 
 func (f *feed) pop() update {
@@ -198,7 +207,7 @@ func (f *feed) pop() update {
 	if f.backlog = f.backlog[1:]; len(f.backlog) == 0 {
 		f.backlog = nil
 	}
-	size := eventBytes(u.Events)
+	size := v3db.EventBytes(u.Events)
 	f.bytes -= size
 	f.hold.Give(size)
 	return u
@@ -224,6 +233,8 @@ func (f *feed) collect() {
 			f.keep(r)
 		case <-f.withheld.Ready():
 			f.noteWithheld()
+		case <-f.probeDue:
+			f.probe()
 		case <-f.unblocked:
 			return
 		}
@@ -234,21 +245,20 @@ func (f *feed) collect() {
 // so that the backlog comes to an end.
 func (f *feed) keep(r mvcc.WatchResponse) {
 	u, wanted := f.identify(r)
-	size := eventBytes(r.Events)
+	size := v3db.EventBytes(u.Events)
 	switch {
 	case !wanted:
+		return
+	case len(u.gaps) > 0 && (len(f.paused) > 0 || len(f.backlog) > mvcc.ChanBufLen()+len(f.running)): // gaps are not charged
+		f.pause(u.watch, u.gaps[0].From)
+		return
 	case size > 0 && (len(f.paused) > 0 || f.bytes+size > maxBacklog || !f.hold.TrySpare(size)):
-		f.pause(u.watch, r.Events[0].Kv.ModRevision)
-	default:
-		f.backlog = append(f.backlog, u)
-		f.bytes += size
+		f.pause(u.watch, u.Events[0].Kv.ModRevision)
+		if len(u.gaps) == 0 {
+			return
+		}
+		u.Events, u.onlyGaps, size = nil, true, 0
 	}
-}
-
-// eventBytes is about how much memory events take.
-func eventBytes(events []*mvccpb.Event) (n int64) {
-	for _, e := range events {
-		n += v3db.KeyBytes(e.Kv) + v3db.KeyOverhead
-	}
-	return n
+	f.backlog = append(f.backlog, u)
+	f.bytes += size
 }

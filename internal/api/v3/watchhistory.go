@@ -12,9 +12,6 @@ import (
 // That is the cheapest way while it fits, because many watches share one pass. Otherwise each stream
 // reads the history itself, in parts that the budget pays for, and hands the watch to mvcc after that.
 
-// historyWindow is how many revisions are looked at for one part.
-const historyWindow = 4096
-
 // catchUp sends the next part of the history to the watch that has waited longest for it.
 func (w *watches) catchUp() error {
 	watch := w.feed.behind[0]
@@ -23,25 +20,17 @@ func (w *watches) catchUp() error {
 	if watch.from > now {
 		return w.feed.handOver(watch)
 	}
-	var part v3db.HistoryPart
-	err := w.feed.blocking(func() error {
-		return w.call.Retry(func() (paid bool) {
-			part, paid = w.s.reader.History(w.call, watch.key, watch.end, watch.from, min(now, watch.from+historyWindow-1))
-			return paid
-		})
+	part, err := w.readPart(watch, func() (v3db.HistoryPart, bool) {
+		return w.s.reader.History(w.call, watch.key, watch.end, watch.from, min(now, watch.from+v3db.HistoryWindow-1))
 	})
-	w.call.Unreserve(part.Bytes) // tell reserves for itself
-	for _, drops := range watch.filters {
-		part.Events = slices.DeleteFunc(part.Events, drops)
-	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case watch.from < w.s.db.KV().FirstRev(): // asked after the read, which a compaction may have thinned
-		return w.feed.handOver(watch) // mvcc reports it
-	case len(part.Events) > 0:
-		err = w.tell(update{mvcc.WatchResponse{Events: part.Events, Revision: part.Last}, watch})
 	}
+	if watch.from < w.s.db.KV().FirstRev() { // asked after the read, which a compaction may have thinned
+		w.feed.drain()                // a report of progress in there would skip the missed events
+		return w.feed.handOver(watch) // mvcc reports it
+	}
+	err = w.tellPart(watch, part)
 	if watch.from = part.Last + 1; err != nil || watch.cancelled {
 		return err
 	}
@@ -50,6 +39,26 @@ func (w *watches) catchUp() error {
 	}
 	w.feed.behind = append(w.feed.behind, watch)
 	return nil
+}
+
+// readPart repeats read until the budget has paid for a part, and applies the watch's filters.
+func (w *watches) readPart(watch *watcher, read func() (_ v3db.HistoryPart, paid bool)) (part v3db.HistoryPart, err error) {
+	err = w.feed.blocking(func() error {
+		return w.call.Retry(func() (paid bool) {
+			part, paid = read()
+			return paid
+		})
+	})
+	w.call.Unreserve(part.Bytes) // tell reserves for itself
+	part.Events = slices.DeleteFunc(part.Events, watch.drops)
+	return part, err
+}
+
+func (w *watches) tellPart(watch *watcher, part v3db.HistoryPart) error {
+	if len(part.Events) == 0 {
+		return nil
+	}
+	return w.tellResponse(update{WatchResponse: mvcc.WatchResponse{Events: part.Events, Revision: part.Last}, watch: watch})
 }
 
 // handOverCurrent gives mvcc a watch that has seen everything up to a revision. mvcc reports no

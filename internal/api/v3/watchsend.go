@@ -26,7 +26,7 @@ func (w *watches) tellFresh(r mvcc.WatchResponse) error {
 	if !wanted {
 		return nil
 	}
-	if n := wholeRevisions(u.Events, v3db.ShortBatch); n < len(u.Events) && !w.hasRoom(eventBytes(u.Events)) {
+	if n := wholeRevisions(u.Events, v3db.ShortBatch); n < len(u.Events) && !w.hasRoom(v3db.EventBytes(u.Events)) {
 		w.feed.pause(u.watch, u.Events[n].Kv.ModRevision)
 		clear(u.Events[n:]) // each watch has its own slice
 		u.Events, u.Revision = u.Events[:n], u.Events[n-1].Kv.ModRevision
@@ -50,23 +50,39 @@ func wholeRevisions(events []*mvccpb.Event, bytes int64) int {
 	return len(events)
 }
 
-// tell sends what a watch has seen. It waits for memory: events are never refused.
+// tell sends an update: first its gaps, and then its response.
 func (w *watches) tell(u update) error {
-	if len(u.Events) > 1 && len(w.feed.source.Chan()) >= v3db.ShortQueue {
-		w.feed.drain() // the budget does not count what waits in mvcc
+	if u.watch == nil {
+		if !w.feed.mayTellProgress() { // a watch may have gone back while the report was in the backlog
+			return nil
+		}
+		return w.send(&pb.WatchResponse{Header: w.s.header(u.Revision), WatchId: noWatcher})
 	}
-	r := &pb.WatchResponse{
-		Header: w.s.header(u.Revision), WatchId: noWatcher,
-		CompactRevision: u.CompactRevision, Canceled: u.CompactRevision != 0,
+	for _, gap := range u.gaps {
+		if u.void() {
+			return nil
+		}
+		if err := w.fillGap(u.watch, gap); err != nil {
+			return err
+		}
 	}
-	watch := u.watch
-	switch {
-	case watch == nil:
-		return w.send(r)
-	case watch.cancelled:
+	if u.onlyGaps || u.void() {
 		return nil
 	}
-	r.WatchId = watch.id
+	queued := len(w.feed.source.Chan())
+	if queued >= v3db.ShortQueue && !w.s.db.Fanout().MayQueue(queued, len(u.Events)) {
+		w.feed.drain() // the budget does not count what waits in mvcc
+	}
+	return w.tellResponse(u)
+}
+
+// tellResponse sends what a watch has seen. It waits for memory: events are never refused.
+func (w *watches) tellResponse(u update) error {
+	watch := u.watch
+	r := &pb.WatchResponse{
+		Header: w.s.header(u.Revision), WatchId: watch.id,
+		CompactRevision: u.CompactRevision, Canceled: u.CompactRevision != 0,
+	}
 	if r.Canceled {
 		w.logRefusal(watch.key, rpctypes.ErrGRPCCompacted)
 	}
@@ -94,7 +110,7 @@ func (w *watches) tell(u update) error {
 // load puts the events into an answer if there is memory for them. If not, it holds none, and need
 // says how much the next attempt should find before it reads anything.
 func (w *watches) load(r *pb.WatchResponse, u update, need *int64) bool {
-	size, paid := eventBytes(u.Events), int64(0)
+	size, paid := v3db.EventBytes(u.Events), int64(0)
 	afford := func() bool {
 		if *need = max(*need, size); *need <= paid+v3db.UnpaidBytes {
 			return true

@@ -46,6 +46,8 @@ type watchedKeys struct {
 	db      *v3db.Database
 	client  pb.WatchClient
 	changes []keyChange
+
+	valueBytes int // of every second put
 }
 
 func newWatchedKeys(t *testing.T, random *rand.Rand) *watchedKeys {
@@ -77,9 +79,13 @@ func watchedName(n int) []byte { return fmt.Appendf(nil, "%02d", n) }
 
 // write puts one key or several in a revision.
 func (k *watchedKeys) write() {
+	k.put(k.random.Perm(watchedNames)[:[]int{1, 1, 2, 4, 20}[k.random.IntN(5)]]...)
+}
+
+func (k *watchedKeys) put(names ...int) {
 	txn, revision := &pb.TxnRequest{}, k.db.Revision()+1
-	for _, n := range k.random.Perm(watchedNames)[:[]int{1, 1, 2, 4, 20}[k.random.IntN(5)]] {
-		put := &pb.PutRequest{Key: watchedName(n), Value: make([]byte, k.random.IntN(2)*2000)}
+	for _, n := range names {
+		put := &pb.PutRequest{Key: watchedName(n), Value: make([]byte, k.random.IntN(2)*k.valueBytes)}
 		txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
 		k.changes = append(k.changes, keyChange{revision, string(put.Key)})
 	}
@@ -95,8 +101,6 @@ type follower struct {
 
 // follow opens a stream with some watches. Its client pauses after each response.
 func (k *watchedKeys) follow(watches int, pause time.Duration) []*follower {
-	stream, err := k.client.Watch(k.t.Context())
-	must.Succeed(k.t, err)
 	all := make([]*follower, watches)
 	for id := range all {
 		first := k.random.IntN(watchedNames)
@@ -109,6 +113,12 @@ func (k *watchedKeys) follow(watches int, pause time.Duration) []*follower {
 		}
 		all[id] = &follower{request: r, told: r.StartRevision - 1}
 	}
+	return k.open(all, pause)
+}
+
+func (k *watchedKeys) open(all []*follower, pause time.Duration) []*follower {
+	stream, err := k.client.Watch(k.t.Context())
+	must.Succeed(k.t, err)
 	go func() {
 		for _, f := range all {
 			_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: f.request}})
@@ -129,6 +139,9 @@ func (k *watchedKeys) follow(watches int, pause time.Duration) []*follower {
 }
 
 func (k *watchedKeys) receive(all []*follower, r *pb.WatchResponse) {
+	if r.Canceled {
+		k.t.Errorf("a watch has ended: %v", r)
+	}
 	if r.WatchId != noWatcher {
 		all = all[r.WatchId:][:1]
 	}
@@ -155,12 +168,29 @@ func (f *follower) wants(c keyChange) bool {
 	return c.revision >= f.request.StartRevision && (c.key == key || (c.key > key && c.key < end))
 }
 
-// Each watch gets each of its events once, in order, and before any report of progress beyond it.
+// expectAll checks that each watch has got each of its events once, in order, and has been told so.
+func (k *watchedKeys) expectAll(all []*follower) {
+	k.t.Helper()
+	time.Sleep(8 * time.Second)
+	synctest.Wait()
+	for _, f := range all {
+		want := slices.DeleteFunc(slices.Clone(k.changes), func(c keyChange) bool { return !f.wants(c) })
+		if !slices.Equal(f.seen, want) {
+			k.t.Fatalf("the watch %v has seen\n%v, want\n%v", f.request, f.seen, want)
+		}
+		if f.told < k.db.Revision() {
+			k.t.Fatalf("the watch %v was told of progress to %d, want %d", f.request, f.told, k.db.Revision())
+		}
+	}
+}
+
+// No report of progress overtakes an event. With larger values, fewer withheld events stay in memory.
 func TestWithheldChangesReachTheirWatches(t *testing.T) {
 	random := seeds.Rand(t)
 	synctest.Test(t, func(t *testing.T) {
 		k := newWatchedKeys(t, random)
-		cursor := k.db.Fanout().Follow()
+		k.valueBytes = []int{0, 2000, 8000}[random.IntN(3)]
+		withheld := k.db.Fanout().Follow()
 		var all []*follower
 		for _, watches := range []int{3, 10, 1, 140} {
 			all = append(all, k.follow(watches, time.Duration(random.IntN(2))*time.Millisecond)...)
@@ -169,44 +199,72 @@ func TestWithheldChangesReachTheirWatches(t *testing.T) {
 				time.Sleep(time.Duration(random.IntN(4)/3*random.IntN(150)) * time.Millisecond)
 			}
 		}
-		time.Sleep(8 * time.Second)
-		synctest.Wait()
-		for _, f := range all {
-			want := slices.DeleteFunc(slices.Clone(k.changes), func(c keyChange) bool { return !f.wants(c) })
-			if !slices.Equal(f.seen, want) {
-				t.Fatalf("the watch %v has seen\n%v, want\n%v", f.request, f.seen, want)
-			}
-			if f.told < k.db.Revision() {
-				t.Fatalf("the watch %v was told of progress to %d, want %d", f.request, f.told, k.db.Revision())
-			}
-		}
-		if cursor.Next() == nil {
+		k.expectAll(all)
+		if !wait.Closed(withheld.Ready()) {
 			t.Error("nothing was withheld")
 		}
 	})
 }
 
-// A catch-up that is withheld makes the other watches of the member read the history too. A watch
-// that begins long ago must not cause that.
-func TestOldWatchDisturbsNoOthers(t *testing.T) {
+// crowd opens so many streams with one watch each, and waits until the server has nothing to do.
+func (k *watchedKeys) crowd(streams int, r *pb.WatchCreateRequest) (all []*follower) {
+	for range streams {
+		all = append(all, k.open([]*follower{{request: r, told: r.StartRevision - 1}}, 0)...)
+	}
+	synctest.Wait()
+	return all
+}
+
+// compact drops the whole history. No time passes before that, so mvcc lets no watch catch up.
+func (k *watchedKeys) compact() {
+	k.put(watchedNames)
+	applyAt(k.t, k.db, k.db.Applied()+1, &pb.InternalRaftRequest{Compaction: &pb.CompactionRequest{Revision: k.db.Revision()}})
+}
+
+var firstNames = &pb.WatchCreateRequest{Key: watchedName(0), RangeEnd: watchedName(20)}
+
+func TestACompactionEndsNoWatchOfAWithheldCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := newWatchedKeys(t, nil)
-		cursor := k.db.Fanout().Follow()
-		const puts = 800
-		for range puts {
-			applyAt(t, k.db, k.db.Applied()+1, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: watchedName(0)}})
-		}
-		stream, err := k.client.Watch(t.Context())
-		must.Succeed(t, err)
-		old := &pb.WatchCreateRequest{Key: watchedName(0), StartRevision: v3db.FirstRevision}
-		must.Succeed(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: old}}))
-		for seen := 0; seen < puts; {
-			r, err := stream.Recv()
-			must.Succeed(t, err)
-			seen += len(r.Events)
-		}
-		if cursor.Next() != nil {
-			t.Error("changes were withheld")
+		k := newWatchedKeys(t, rand.New(rand.NewPCG(1, 1)))
+		withheld, all := k.db.Fanout().Follow(), k.crowd(20, firstNames)
+		k.put(k.random.Perm(20)...)
+		k.put(3)
+		k.compact()
+		k.expectAll(all)
+		if !wait.Closed(withheld.Ready()) {
+			t.Error("nothing was withheld")
 		}
 	})
+}
+
+// Watches catch up from a history that is too large to keep, or whose copies are too many. The watches
+// that did not lag get their next events at once, whether that history has their keys or not.
+func TestAWithheldCatchUpDisturbsNoOthers(t *testing.T) {
+	for name, valueBytes := range map[string]int{"shared": 0, "too large": 8000} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := newWatchedKeys(t, rand.New(rand.NewPCG(1, 1)))
+				k.valueBytes = valueBytes
+				current := slices.Concat(k.crowd(1, firstNames), k.crowd(1, &pb.WatchCreateRequest{Key: watchedName(25)}))
+				for n := range 100 {
+					k.put(n % 20)
+					synctest.Wait()
+				}
+				withheld := k.db.Fanout().Follow()
+				late := k.crowd(20, &pb.WatchCreateRequest{Key: firstNames.Key, RangeEnd: firstNames.RangeEnd, StartRevision: 1})
+				<-withheld.Ready()
+				k.put(3, 25)
+				if valueBytes == 0 { // one read has served them all
+					k.compact()
+				}
+				synctest.Wait()
+				for _, f := range current {
+					if n := len(f.seen); n == 0 || f.seen[n-1].revision != k.changes[100].revision {
+						t.Errorf("the event of the watch %v is late", f.request)
+					}
+				}
+				k.expectAll(slices.Concat(current, late))
+			})
+		})
+	}
 }

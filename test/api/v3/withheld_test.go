@@ -1,0 +1,33 @@
+package v3
+
+import (
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pando/test/harness/must"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+// The deletion has too many events to copy for each watcher. One more watcher has a key among the
+// deleted keys that does not exist yet.
+func TestACompactionAfterAWideDeletionEndsNoWatch(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	const keys, watchers, between = 3000, 100, "/d/00001505x"
+	c := startCapped(t)
+	must.Succeed(t, c.put(load{keys: keys, nameBytes: 12}))
+	await := c.watchAll(watchers, 0)
+	untouched := c.client.Watch(server.Context(t), between, clientCreated)
+	<-untouched
+	must.Return(t)(c.client.Do(server.Context(t), deleteAll))
+	put, err := c.client.Put(server.Context(t), between, "")
+	must.Succeed(t, err)
+	must.Return(t)(c.client.Put(server.Context(t), "/other", ""))
+	must.Return(t)(c.client.Compact(server.Context(t), put.Header.Revision+1))
+	if r := <-untouched; len(r.Events) != 1 || r.Events[0].Type != clientv3.EventTypePut {
+		t.Errorf("the watcher of another key has got %v and %v, want its put", r.Events, r.Err())
+	}
+	await(keys)
+}
