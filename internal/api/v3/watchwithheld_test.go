@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/encoding"
+	"google.golang.org/protobuf/proto"
 
 	"pando/internal/api/grpcserver"
 	"pando/internal/security/access"
@@ -44,15 +46,18 @@ type watchedKeys struct {
 	t       *testing.T
 	random  *rand.Rand
 	db      *v3db.Database
+	path    string // of its file
 	client  pb.WatchClient
 	changes []keyChange
 
-	valueBytes int // of every second put
+	valueBytes   int       // of every second put
+	stalledUntil time.Time // the clients read no more than one event before
 }
 
 func newWatchedKeys(t *testing.T, random *rand.Rand) *watchedKeys {
 	v2, o := store.New(store.Options{}), Options{Logger: zap.NewNop(), ProgressInterval: 70 * time.Millisecond}
-	d := v3db.New(filepath.Join(t.TempDir(), "db"), share.New(v2),
+	path := filepath.Join(t.TempDir(), "db")
+	d := v3db.New(path, share.New(v2),
 		v3db.Options{Store: v2, Account: quota.NewAccount(v2, 4<<20), Logger: o.Logger})
 	t.Cleanup(func() { d.Close() })
 	o.Guard, o.Budget = access.New(access.Options{V3: d.Users()}), budget.New(budget.Options{Data: d.Size})
@@ -70,7 +75,7 @@ func newWatchedKeys(t *testing.T, random *rand.Rand) *watchedKeys {
 		rpc.Stop()
 		synctest.Wait()
 	})
-	return &watchedKeys{t: t, random: random, db: d, client: pb.NewWatchClient(rpc.Inside())}
+	return &watchedKeys{t: t, random: random, db: d, path: path, client: pb.NewWatchClient(rpc.Inside())}
 }
 
 const watchedNames = 30
@@ -111,6 +116,9 @@ func (k *watchedKeys) follow(watches int, pause time.Duration) []*follower {
 		if k.random.IntN(4) == 0 {
 			r.RangeEnd = nil
 		}
+		if k.random.IntN(10) == 0 {
+			r.Filters = []pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NOPUT}
+		}
 		all[id] = &follower{request: r, told: r.StartRevision - 1}
 	}
 	return k.open(all, pause)
@@ -131,7 +139,7 @@ func (k *watchedKeys) open(all []*follower, pause time.Duration) []*follower {
 		for r, err := stream.Recv(); err == nil; r, err = stream.Recv() {
 			k.receive(all, r)
 			if len(r.Events) > 0 {
-				time.Sleep(pause)
+				time.Sleep(max(pause, time.Until(k.stalledUntil)))
 			}
 		}
 	}()
@@ -147,7 +155,8 @@ func (k *watchedKeys) receive(all []*follower, r *pb.WatchResponse) {
 	}
 	for _, f := range all {
 		if r.Created && f.request.StartRevision == 0 {
-			f.request = &pb.WatchCreateRequest{Key: f.request.Key, RangeEnd: f.request.RangeEnd, StartRevision: r.Header.Revision + 1}
+			f.request = proto.CloneOf(f.request)
+			f.request.StartRevision = r.Header.Revision + 1
 			f.told = r.Header.Revision
 		}
 		if !r.Created && len(r.Events) == 0 && f.told >= 0 {
@@ -165,6 +174,9 @@ func (k *watchedKeys) receive(all []*follower, r *pb.WatchResponse) {
 // wants reports whether a change belongs to the watch.
 func (f *follower) wants(c keyChange) bool {
 	key, end := string(f.request.Key), string(f.request.RangeEnd)
+	if len(f.request.Filters) > 0 { // all changes are puts
+		return false
+	}
 	return c.revision >= f.request.StartRevision && (c.key == key || (c.key > key && c.key < end))
 }
 
@@ -206,6 +218,20 @@ func TestWithheldChangesReachTheirWatches(t *testing.T) {
 	})
 }
 
+func TestWithheldChangesReachStalledClients(t *testing.T) {
+	random := seeds.Rand(t)
+	synctest.Test(t, func(t *testing.T) {
+		k := newWatchedKeys(t, random)
+		k.valueBytes, k.stalledUntil = 20_000, time.Now().Add(2*time.Second)
+		all := slices.Concat(k.follow(8, 0), k.crowd(8, firstNames))
+		for range 30 {
+			k.write()
+			time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond)
+		}
+		k.expectAll(all)
+	})
+}
+
 // crowd opens so many streams with one watch each, and waits until the server has nothing to do.
 func (k *watchedKeys) crowd(streams int, r *pb.WatchCreateRequest) (all []*follower) {
 	for range streams {
@@ -234,6 +260,23 @@ func TestACompactionEndsNoWatchOfAWithheldCommit(t *testing.T) {
 		if !wait.Closed(withheld.Ready()) {
 			t.Error("nothing was withheld")
 		}
+	})
+}
+
+// A snapshot makes all watches catch up from their last event that mvcc knows of.
+func TestASnapshotRepeatsNoWithheldCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newWatchedKeys(t, rand.New(rand.NewPCG(1, 1)))
+		all := k.crowd(10, firstNames)
+		k.put(k.random.Perm(20)[:12]...)
+		synctest.Wait()
+		k.db.Commit()
+		file, err := os.ReadFile(k.path)
+		must.Succeed(t, err)
+		must.Succeed(t, os.WriteFile(k.path+".received", file, 0o600))
+		must.Succeed(t, k.db.Install(k.path+".received"))
+		k.put(3)
+		k.expectAll(all)
 	})
 }
 
