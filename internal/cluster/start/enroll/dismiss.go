@@ -19,16 +19,35 @@ import (
 // its certificates and its join tokens, and deletes it in the other API. Certificates that the holder
 // has issued to others stay valid. The record goes last, so a second call finishes an interrupted one.
 func (s *Service) Dismiss(ctx context.Context, name string, deleteUser func(context.Context) error) error {
-	v, err := s.current(ctx)
-	if err != nil {
-		return err
-	}
-	h, index := read[Holder](v, holderTable, name)
-	if index == 0 || name == auth.RootName {
+	if name == auth.RootName {
 		return deleteUser(ctx)
 	}
 	ctx, cancel := outlastCaller(ctx)
 	defer cancel()
+	v, err := s.current(ctx)
+	if err != nil {
+		return err
+	}
+	if h, index := read[Holder](v, holderTable, name); index != 0 {
+		return s.dismissHolder(ctx, name, h, deleteUser)
+	}
+	if err := deleteUser(ctx); err != nil {
+		return err
+	}
+
+	// The user may have been given a first certificate meanwhile. issue looks for the user after it
+	// has written the record, so one of the two requests notices the other.
+	if v, err = s.current(ctx); err != nil {
+		return err
+	}
+	h, index := read[Holder](v, holderTable, name)
+	if index == 0 {
+		return nil
+	}
+	return s.dismissHolder(withoutAdmission(ctx), name, h, func(context.Context) error { return nil })
+}
+
+func (s *Service) dismissHolder(ctx context.Context, name string, h Holder, deleteUser func(context.Context) error) error {
 	ended := Holder{Name: name, By: h.By, Adopted: true} // `cert revoke` must spare a later user of that name
 	if err := s.endCertificates(ctx, ended); err != nil {
 		return err

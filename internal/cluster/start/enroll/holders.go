@@ -168,6 +168,9 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 	if err := s.checkCaller(by); err != nil {
 		return nil, err
 	}
+	if name != auth.RootName && !s.hasBothUsers(s.o.Member.View(), name) {
+		return nil, errRaced // the deletion may have missed the record, so the certificate must not be sent
+	}
 	s.log.Info("issued a certificate", zap.String("user", name), zap.Strings("allow", h.Allow),
 		zap.Strings("allow-read", h.AllowRead), zap.Time("expires", h.Expires))
 	return &Certificate{withRights(h, s.o.Policy.Rules()), string(ca.Encode(c)), string(ca.Encode(a.Certificate))}, nil
