@@ -15,6 +15,7 @@ import (
 	"pando/internal/cli/console"
 	"pando/internal/cli/session"
 	"pando/internal/cluster/start/enroll"
+	"pando/internal/security/auth"
 	"pando/internal/security/policy"
 )
 
@@ -31,6 +32,8 @@ type withdrawal struct {
 	inV2 func(*policy.Rules) bool
 	// inV3 returns the commands that would take the same access away in v3.
 	inV3 func(*policy.Rules) []v3Command
+	// removedUser is the user that the command removes, if any.
+	removedUser string
 	// done is the line for a success.
 	done string
 }
@@ -59,7 +62,7 @@ func (w withdrawal) run(ctx context.Context, s *session.Session, c account.Regis
 	switch {
 	case len(rest) == 0:
 	case rules.SelfManaged:
-		err = w.changeV3(ctx, s, c, rest)
+		err = w.changeV3(ctx, s, c, rules, rest)
 	case rules.V3.Passwords:
 		err = fmt.Errorf("%s in v2, but v3 still grants the same. If it is the same account there, run as v3's root: %s",
 			w.done, spellOut(rest))
@@ -83,7 +86,8 @@ func (w withdrawal) runWithoutRules(ctx context.Context, s *session.Session, c a
 }
 
 // changeV3 runs the commands with the caller's login.
-func (w withdrawal) changeV3(ctx context.Context, s *session.Session, c account.Registry, commands []v3Command) error {
+func (w withdrawal) changeV3(ctx context.Context, s *session.Session, c account.Registry,
+	before *policy.Rules, commands []v3Command) error {
 	failure := withV3(s, c, func(v3 account.Registry) error {
 		for _, command := range commands {
 			if err := command.run(v3); err != nil {
@@ -95,13 +99,25 @@ func (w withdrawal) changeV3(ctx context.Context, s *session.Session, c account.
 	if failure == nil {
 		return nil
 	}
+	// The server removes a certificate's user from v3 by itself. Callers who have removed their own
+	// user can no longer check that.
 	if now, err := readRules(ctx, s, c); err == nil {
-		commands = w.inV3(now) // the server removes a certificate's user from v3 by itself
+		commands = w.inV3(now)
+	} else if isDismissible(before, w.removedUser) {
+		return nil
 	}
 	if len(commands) == 0 {
 		return nil
 	}
 	return fmt.Errorf("v2 is done, but v3 may still grant the same: %s. Run as v3's root: %s", s.Describe(failure), spellOut(commands))
+}
+
+// isDismissible reports whether a deletion of the user in v2 makes the server delete it in v3 too.
+func isDismissible(r *policy.Rules, name string) bool {
+	if name == auth.RootName {
+		return false
+	}
+	return hasUser(&r.V2, name) && slices.Contains(r.Holders, name)
 }
 
 // withV3 calls do with v3's accounts in the cluster of v2's accounts.
@@ -155,7 +171,8 @@ func UserRemove(ctx context.Context, s *session.Session, c account.Registry, nam
 			}
 			return []v3Command{{[]string{"user", "remove", name}, remove}}
 		},
-		done: "User " + name + " removed",
+		removedUser: name,
+		done:        "User " + name + " removed",
 	}.run(ctx, s, c)
 }
 

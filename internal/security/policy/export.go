@@ -20,10 +20,8 @@ func (s *Service) Export(v *store.View, mappings []Mapping) File {
 	for _, m := range mappings {
 		f.Notes = append(f.Notes, fmt.Sprintf("/v2/self shows %s to %s.", Word(m.Key), m.Clients))
 	}
-	if r.SelfManaged {
-		for _, name := range s.o.Holders(v) {
-			f.Notes = append(f.Notes, "The user "+Word(name)+" holds certificates.")
-		}
+	for _, name := range r.Holders {
+		f.Notes = append(f.Notes, "The user "+Word(name)+" holds certificates.")
 	}
 	return f
 }

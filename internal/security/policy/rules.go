@@ -16,6 +16,8 @@ type Rules struct {
 	V3 Accounts `json:"v3"`
 	// SelfManaged says that the cluster was made with --init.
 	SelfManaged bool `json:"selfManaged"`
+	// Holders are the users who have certificates of such a cluster.
+	Holders []string `json:"holders,omitempty"`
 }
 
 // Accounts are the users and roles of one API, with hidden names and with the user root. The role root
@@ -34,6 +36,9 @@ func (s *Service) Rules() *Rules { return s.rulesAt(s.o.Member.View()) }
 
 func (s *Service) rulesAt(v *store.View) *Rules {
 	r := &Rules{V2: s.accountsV2(v), V3: s.accountsV3(), SelfManaged: s.o.Holders != nil}
+	if r.SelfManaged {
+		r.Holders = s.o.Holders(v)
+	}
 	r.V2.InUse = r.SelfManaged || s.o.Guard.Serves(v, access.WithV2)
 	r.V3.InUse = v.V3
 	r.V2.Passwords, r.V3.Passwords = v.AuthEnabled(), s.o.Guard.At(v).V3
