@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -146,7 +147,8 @@ func (a asker) askV3(ctx context.Context, endpoint string, f *Facts) (members []
 	}
 	defer stranger.Close()
 	if f.V3Auth, err = HasV3Auth(ctx, endpoint, a.cfg.TLS); err != nil {
-		return nil, fmt.Errorf("cannot tell whether authentication is on: %w", err)
+		return nil, fmt.Errorf("cannot tell over gRPC whether authentication is on: %w. "+
+			"If the endpoint is a gateway for HTTP, give a member's own client URL", err)
 	}
 	if compat.IsOldEtcd(f.ClusterVersion) && !f.V3Auth {
 		if err := askV3Data(ctx, stranger, f); err != nil {
@@ -182,7 +184,9 @@ func HasV3Auth(ctx context.Context, endpoint string, certificates *tls.Config) (
 		return false, err
 	}
 	defer c.Close()
-	_, err = c.Authenticate(ctx, "", "")
+	// The client's own Authenticate would wait for a connection until ctx ends.
+	_, err = pb.NewAuthClient(c.ActiveConnection()).Authenticate(ctx, &pb.AuthenticateRequest{})
+	err = rpctypes.Error(err)
 	if errors.Is(err, rpctypes.ErrAuthFailed) || errors.Is(err, rpctypes.ErrAuthNotEnabled) {
 		return errors.Is(err, rpctypes.ErrAuthFailed), nil
 	}

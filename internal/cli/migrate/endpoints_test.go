@@ -1,9 +1,11 @@
 package migrate
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,5 +36,19 @@ func TestCheckFromOutsideNeedsAnEndpointForEachMember(t *testing.T) {
 		if got := Judge(facts).Move; got != want {
 			t.Errorf("with %d endpoints, the move is %q, want %q", i+1, got, want)
 		}
+	}
+}
+
+// An HTTP balancer passes /version on, but no gRPC.
+func TestCheckFailsAtOnceWithoutGRPC(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}`)
+	}))
+	defer s.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	_, err := Ask(ctx, client.Config{Endpoints: []string{s.URL}, Timeout: time.Minute})
+	if ctx.Err() != nil || !strings.Contains(fmt.Sprint(err), "a member's own client URL") {
+		t.Errorf("the error is %v, and that of the context is %v", err, ctx.Err())
 	}
 }

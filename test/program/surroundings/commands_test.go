@@ -25,7 +25,6 @@ type row struct {
 	prints  string  // is part of an output that differs from cluster to cluster; "": all output is compared
 	follows bool    // runs until Ctrl-C, while the test changes KEY
 	anySize bool    // its bytes depend on the cluster's past
-	slow    bool    // takes half a minute in some surrounding, so CI leaves it out
 	prepare func(*trial)
 }
 
@@ -51,7 +50,7 @@ var rows = map[string]row{
 	"status":         {needs: etcdRoutes | memberAccess, prints: "No problems"},
 	"cluster-health": {needs: memberAccess, prints: "cluster is healthy"},
 	"health":         {needs: etcdRoutes},
-	"migrate check":  {needs: v3API | etcdRoutes | memberAccess, prints: "etcd", slow: true},
+	"migrate check":  {needs: v3API | etcdRoutes | memberAccess, prints: "etcd"},
 	"migrate status": {needs: pandoRoutes | memberAccess, prints: "leader"},
 	"migrate finish": {needs: pandoRoutes, prints: "etcd"},
 
@@ -109,9 +108,6 @@ func readCommands(t *testing.T) (all []command) {
 	for _, listed := range listedCommand.FindAllStringSubmatch(server.Pando(t, "help", "commands"), -1) {
 		c := command{row: rows[listed[1]], name: listed[1]}
 		if c.isAbout(noClients...) {
-			continue
-		}
-		if c.slow && !need.IsFull() {
 			continue
 		}
 		if c.isAboutAccounts() && !need.IsFull() { // they are nearly half of the runs, and much alike
