@@ -49,6 +49,13 @@ func (w withdrawal) run(ctx context.Context, s *session.Session, c account.Regis
 	if errors.Is(err, client.ErrNoAccessRoute) {
 		return w.runWithoutRules(ctx, s, c)
 	}
+	if client.IsRefusal(err) { // a gateway may pass on only etcd's routes
+		if err := w.change(new(policy.Rules)); err != nil {
+			return err
+		}
+		return fmt.Errorf("%s in v2, but v3 may still grant the same, because /v2/access cannot be read: %s. "+
+			"If v3 has the same account, repeat the command with --v3", w.done, s.Describe(err))
+	}
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,9 @@
 package admincmd_test
 
 import (
+	"net/http"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -113,5 +115,39 @@ func TestRemovedRoleDoesNotComeBack(t *testing.T) {
 		if got := strings.Join(strings.Fields(clitest.Run(t, s, line)), " "); got != want {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
+	}
+}
+
+// behindGateway returns a gateway that passes on only etcd's v2 routes.
+func behindGateway(t *testing.T, s *server.Server, otherwise http.HandlerFunc) string {
+	etcdRoute := regexp.MustCompile(`^/v2/(keys|members|auth/(users|roles|enable))`)
+	return clitest.Intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+		if etcdRoute.MatchString(r.URL.Path) {
+			return false
+		}
+		otherwise(w, r)
+		return true
+	})
+}
+
+func withStatus(status int) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }
+}
+
+var withdrawals = []string{
+	"role revoke shop --path /shop/* --write", "user revoke bob --roles shop", "role remove shop", "user remove bob",
+}
+
+func TestCommandsBehindAGatewayAdmitThatV3IsUnchecked(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := withNamesakes(t, "pw")
+	clitest.Run(t, s, "auth enable", "-u root:pw --v3 auth enable")
+	gateway := behindGateway(t, s, withStatus(http.StatusForbidden))
+	for _, line := range withdrawals {
+		clitest.Says(t, 1, clitest.At(gateway, "-u root:pw "+line), " in v2, but v3 may still grant the same")
+	}
+	if got := clitest.Run(t, s, "-u root:pw user list"); got != "root\n" {
+		t.Errorf("v2 has the users %q", got)
 	}
 }
