@@ -15,7 +15,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"pando/client"
 	"pando/internal/cluster/start/enroll"
@@ -74,7 +73,9 @@ func TestFirstCertificateRacesWithTheDeletion(t *testing.T) {
 		both.Go(func() {
 			_, issued = certificates.Issue(t.Context(), name, enroll.CertificateRequest{PublicKey: public, TTL: 3600})
 		})
-		time.Sleep(time.Duration(round/2) * time.Millisecond) // the rounds try many orders of the steps
+		for range round / 4 { // these reads delay the deletion, so that the rounds try several orders
+			must.Succeed(t, send(http.MethodGet, "/v2/keys/?quorum=true", ""))
+		}
 		if round%2 == 0 {
 			deleted = send(http.MethodDelete, "/v2/auth/users/"+name, "")
 		} else {
