@@ -22,6 +22,7 @@ import (
 	"pando/internal/cluster/etcd3"
 	"pando/internal/network/endpoint"
 	"pando/internal/network/peer"
+	"pando/internal/network/urls"
 	"pando/store/compat"
 )
 
@@ -148,7 +149,7 @@ func (a asker) askV3(ctx context.Context, endpoint string, f *Facts) (members []
 	defer stranger.Close()
 	if f.V3Auth, err = HasV3Auth(ctx, endpoint, a.cfg.TLS); err != nil {
 		return nil, fmt.Errorf("cannot tell over gRPC whether authentication is on: %w. "+
-			"If the endpoint is a gateway for HTTP, give a member's own client URL", err)
+			"If %s is a gateway for HTTP, give a member's own client URL", err, urls.WithoutPassword(endpoint))
 	}
 	if compat.IsOldEtcd(f.ClusterVersion) && !f.V3Auth {
 		if err := askV3Data(ctx, stranger, f); err != nil {
