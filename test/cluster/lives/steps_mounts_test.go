@@ -163,13 +163,15 @@ func (l *life) repairOutdated(members []*member) {
 
 // mayFoundAgain reports whether members without their data disks can be a second cluster with the
 // old IDs. If that lasts for mountPatience, the others exit as in foundAgain.
-// --repair prevents that, unless such a cluster already lies beneath the mount points.
+// --repair prevents that while some member has its disk, unless such a cluster already lies beneath the
+// mount points. If all disks are missing, nothing tells the start from a cluster's first start.
 func (l *life) mayFoundAgain(late []*member) bool {
 	isBlank := func(m *member) bool {
 		_, err := os.Stat(datadir.InMember(m.Dir, datadir.Snap))
 		return err != nil
 	}
-	prevented := l.stage.managed || l.stage.repairs && slices.ContainsFunc(late, isBlank)
+	waitsForData := l.stage.repairs && len(late) < len(l.members)
+	prevented := l.stage.managed || (waitsForData && slices.ContainsFunc(late, isBlank))
 	return !prevented && len(late) > len(l.members)/2
 }
 
