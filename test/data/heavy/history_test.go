@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/internal/backup/offsite"
 	"pando/test/harness/bucket"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
@@ -109,44 +110,97 @@ func TestHistorySurvivesARestoreFromAFile(t *testing.T) {
 	w.expectHistory(t, restored(t, file).Endpoint)
 }
 
-// A bucket may lack the last writes, so the indexes always jump, and watchers have to read again.
-func TestRestoreFromABucketHasTheLastValues(t *testing.T) {
-	b := bucket.Start(t)
-	s, w := filled(t, b.Flags()...)
+func awaitUpload(t *testing.T, s *server.Server) {
+	t.Helper()
 	now := float64(time.Now().UnixMicro()) / 1e6
 	server.Until(t, "an upload", func() bool {
 		return server.Metric(t, s.Endpoint, "pando_offsite_last_success_timestamp_seconds") > now
 	})
+}
+
+// The first chain has the events in its log. The chain after the restart has them in its base, although
+// the member's own snapshot lacks them. Only a restore without a jump can show the events.
+func TestBucketHoldsTheHistory(t *testing.T) {
+	b := bucket.Start(t)
+	s, w := filled(t, b.Flags()...)
+	held, err := offsite.Open(b.URL, b.Key)
+	must.Succeed(t, err)
+	expectHistory := func() (chain string) {
+		awaitUpload(t, s)
+		s.Kill()
+		state, err := held.Fetch(t.Context(), time.Time{}, t.TempDir())
+		must.Succeed(t, err)
+		w.expectHistory(t, restored(t, state.File).Endpoint)
+		return state.Chain
+	}
+	first := expectHistory()
+	s = server.Start(t, server.Options{Dir: s.Dir, Args: b.Flags(flags...)})
+	if second := expectHistory(); second == first {
+		t.Errorf("the restart has begun no chain after %s", first)
+	}
+}
+
+// A bucket may lack the last writes, so the indexes always jump, and every watcher has to read again.
+// That includes a watcher that is behind: it may have seen a lost write in a read.
+func TestRestoreFromABucketRefusesOldWatchers(t *testing.T) {
+	b := bucket.Start(t)
+	s, w := filled(t, b.Flags()...)
+	_, err := content.Connect(t, s.Endpoint).Put(server.Context(t), "k", "etcd needs a database beside a snapshot")
+	must.Succeed(t, err)
+	awaitUpload(t, s)
 	const all = "/v2/keys/dir?sorted=true"
 	want := server.Do(t, s.Endpoint, "GET", all).Node
 	s.Kill()
 	s = restored(t, b.URL, "--backup-key", b.Key)
-	if got := server.Do(t, s.Endpoint, "GET", all).Node; len(want.Nodes) == 0 || !reflect.DeepEqual(got, want) {
-		t.Errorf("the keys are %.100v, want %.100v", got, want)
+	expect := func(t *testing.T, endpoint string) {
+		read := server.Do(t, endpoint, "GET", all)
+		if len(want.Nodes) == 0 || !reflect.DeepEqual(read.Node, want) {
+			t.Errorf("the keys are %.100v, want %.100v", read.Node, want)
+		}
+		watch := func(index uint64) string {
+			return fmt.Sprint("/v2/keys/dir?wait=true&recursive=true&waitIndex=", index)
+		}
+		written := server.Put(t, endpoint, "/dir/new", "").Node.ModifiedIndex
+		for _, index := range []uint64{w.last - history/2, w.last, w.last + 1, w.last + 1_000_000} {
+			if a := server.Do(t, endpoint, "GET", watch(index)); a.ErrorCode != 401 {
+				t.Errorf("a watch at index %d of %d gets %.200v", index, w.last, a)
+			}
+		}
+		if a := server.Do(t, endpoint, "GET", watch(read.Index+1)); !a.OK() || a.Node.ModifiedIndex != written {
+			t.Errorf("a watch after a new read gets %.200v", a)
+		}
 	}
-	if a := server.Do(t, s.Endpoint, "GET", fmt.Sprint("/v2/keys/dir?wait=true&recursive=true&waitIndex=", w.last)); a.ErrorCode != 401 {
-		t.Errorf("a watch from before the restore gets %.200v", a)
+	must.Succeed(t, s.Stop())
+	onCopies(t, s.Dir, expect)
+	expect(t, server.Start(t, server.Options{Dir: s.Dir}).Endpoint)
+}
+
+// onCopies checks etcd and the last release, each on its own copy of a data directory.
+func onCopies(t *testing.T, dir string, check func(t *testing.T, endpoint string)) {
+	for name, binary := range map[string]func(testing.TB) string{
+		"etcd": func(t testing.TB) string {
+			const etcd = "/usr/bin/etcd"
+			need.Test(t, need.Program(etcd))
+			return etcd
+		},
+		"last release": server.LastRelease,
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := server.Options{Binary: binary(t), Dir: filepath.Join(t.TempDir(), "data"), Args: []string{"--enable-v2"}}
+			must.Succeed(t, os.CopyFS(o.Dir, os.DirFS(dir)))
+			check(t, server.Start(t, o).Endpoint)
+		})
 	}
 }
 
 func TestEtcdAndTheLastReleaseRebuildTheHistory(t *testing.T) {
-	const etcd = "/usr/bin/etcd"
-	need.Test(t, need.Program(etcd))
 	s, w := server.Start(t, server.Options{Args: flags}), &writes{}
 	_, err := content.Connect(t, s.Endpoint).Put(server.Context(t), "k", "etcd needs a database beside a snapshot")
 	must.Succeed(t, err)
 	w.add(t, s.Endpoint, untilWritten)
 	awaitLightSnapshots(t, s.Dir, 1)
 	must.Succeed(t, s.Stop())
-	for name, binary := range map[string]func(testing.TB) string{
-		"etcd": func(testing.TB) string { return etcd }, "last release": server.LastRelease,
-	} {
-		t.Run(name, func(t *testing.T) {
-			dir := filepath.Join(t.TempDir(), "data")
-			must.Succeed(t, os.CopyFS(dir, os.DirFS(s.Dir)))
-			w.expectHistory(t, server.Start(t, server.Options{Binary: binary(t), Dir: dir, Args: []string{"--enable-v2"}}).Endpoint)
-		})
-	}
+	onCopies(t, s.Dir, w.expectHistory)
 }
 
 // The waiting image would keep the deleted values in memory, however long nothing else is written.

@@ -4,7 +4,8 @@
 // most events.
 //
 // The last 1,000 events have to survive a kill, a damaged snapshot, a follower's absence, a restore from a
-// file, and the way back to etcd. The rules for the wait itself are tested in package raft.
+// file, and the way back to etcd. A bucket holds them too, but a restore from a bucket raises the indexes,
+// and so refuses all old watchers. The rules for the wait itself are tested in package raft.
 package heavy
 
 import (
