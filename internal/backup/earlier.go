@@ -6,31 +6,70 @@ import (
 
 	"pando/internal/host/datadir"
 	"pando/internal/host/fsys"
+	"pando/internal/v3db"
 	"pando/snapshot"
 )
 
-// checkEarlierRestores refuses the default jump for a backup at that index if data that was moved
-// aside is half a jump further, as it is after an earlier restore. Clients would get indexes again
-// that they have seen. The advice is a round number, so that all members give the same advice.
-func (r *Restore) checkEarlierRestores(index uint64) error {
+// Counters are the v2 index and the v3 revision. Clients use both to resume watches, and as fencing
+// tokens. A restore can raise each by its own amount.
+type Counters struct{ Index, Revision uint64 }
+
+// CheckEarlierRestores refuses a default jump from those counters if data that was moved aside is
+// half a jump further, as it is after an earlier restore. Clients would get numbers again that they
+// have seen. A revision that the operator raises with BumpRevision is not checked.
+func (r *Restore) CheckEarlierRestores(from, jump Counters) error {
 	dataDir, err := filepath.Abs(r.DataDir)
 	if err != nil {
 		return err
 	}
-	var reached uint64
+	var reached Counters
 	var where string
 	for _, dir := range datadir.MovedAside(dataDir) {
-		if found := newestIndex(dir); found > reached {
-			reached, where = found, dir
+		index, revision := newestIndex(dir), storedRevision(dir)
+		if index >= max(reached.Index, from.Index+jump.Index/2) {
+			reached.Index, where = index, dir
+		}
+		if r.BumpRevision == 0 && revision >= max(reached.Revision, from.Revision+jump.Revision/2) {
+			reached.Revision, where = revision, dir
 		}
 	}
-	if reached < index+DefaultBump/2 {
+	if where == "" {
 		return nil
 	}
-	jumps := (reached - index + DefaultBump/2) / DefaultBump
-	return fmt.Errorf("the data in %s has reached index %d, probably by an earlier restore, and this restore would continue at %d. "+
-		"Indexes and fencing tokens could repeat: run `pando restore` with --bump-index %d, on every member",
-		where, reached, index+DefaultBump, (jumps+1)*DefaultBump)
+	advice := fmt.Sprint("--bump-index ", bumpBeyond(reached.Index, from.Index))
+	if reached.Revision > 0 {
+		advice += fmt.Sprintf(" --bump-revision %d --mark-compacted", bumpBeyond(reached.Revision, from.Revision))
+	}
+	return fmt.Errorf("the data in %s is far ahead of this backup, probably because of an earlier restore. "+
+		"Indexes, revisions and fencing tokens could repeat: run `pando restore` with %s, on every member",
+		where, advice)
+}
+
+// bumpBeyond returns a jump that leads from a counter's value to well above the value that was reached.
+// The jump is a round number, so that all members give the same advice.
+func bumpBeyond(reached, from uint64) uint64 {
+	jumps := (max(reached, from) - from + DefaultBump/2) / DefaultBump
+	return (jumps + 1) * DefaultBump
+}
+
+// checkDefaultBump is CheckEarlierRestores for a file whose v2 half has that index. The revision is
+// known only once the database has been extracted, so the check may become a part of found.database.
+func (r *Restore) checkDefaultBump(found *source, index uint64) error {
+	jump, extract := Counters{DefaultBump, DefaultBump}, found.database
+	if extract == nil {
+		return r.CheckEarlierRestores(Counters{index, v3db.FirstRevision}, jump)
+	}
+	found.database = func(file string) error {
+		if err := extract(file); err != nil {
+			return err
+		}
+		revision, err := v3db.RevisionOf(file)
+		if err != nil {
+			return err
+		}
+		return r.CheckEarlierRestores(Counters{index, revision}, jump)
+	}
+	return nil
 }
 
 // newestIndex returns the v2 index in a data directory's newest snapshot that can be read, or 0.
@@ -44,4 +83,14 @@ func newestIndex(dataDir string) uint64 {
 		}
 	}
 	return 0
+}
+
+// storedRevision returns the v3 revision in a data directory's database, or 0 if that cannot be read.
+func storedRevision(dataDir string) uint64 {
+	file := datadir.InMember(dataDir, datadir.Snap, datadir.Database)
+	if _, err := v3db.UncheckedIndexOf(file); err != nil {
+		return 0
+	}
+	revision, _ := v3db.RevisionOf(file) // damaged old data must not stop a restore
+	return revision
 }

@@ -36,7 +36,9 @@ type Restore struct {
 	// differ from those of the backup's cluster with any token.
 	Token string
 	// Bump is how far all indexes jump ahead. The history is empty then: a client that waits for an index
-	// which the restored cluster has yet to reach is told to read again.
+	// which the restored cluster has yet to reach is told to read again. The backup's events cannot stay:
+	// etcd finds an event by subtracting indexes, and a client that went on from the X-Etcd-Index of an
+	// old event would pass the jump without an error.
 	// The revision of the v3 API jumps as far, and earlier ones count as compacted.
 	Bump uint64
 	// BumpByDefault sets Bump to DefaultBump if File has a v2 half. A file of `etcdctl snapshot save`
@@ -150,7 +152,7 @@ func (r *Restore) restore(file string) error {
 	raised := r.BumpByDefault && !found.lacksV2
 	if raised {
 		s.Publish(found.meta.Index, found.meta.Term)
-		if err := r.checkEarlierRestores(s.View().Index); err != nil {
+		if err := r.checkDefaultBump(&found, s.View().Index); err != nil {
 			return err
 		}
 		r.Bump = DefaultBump

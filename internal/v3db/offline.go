@@ -61,6 +61,15 @@ func HasUsers(file string) (has bool, err error) {
 	return has, err
 }
 
+// RevisionOf returns the revision of a verified database that nobody has open.
+func RevisionOf(file string) (revision uint64, err error) {
+	err = transactFile(file, false, func(tx *bolt.Tx) error {
+		revision = uint64(storedRevision(tx))
+		return nil
+	})
+	return revision, err
+}
+
 func (s *Summary) hashRecords(tx *bolt.Tx) error {
 	castagnoli := crc32.MakeTable(crc32.Castagnoli)
 	add := func(data []byte) { s.Hash = crc32.Update(s.Hash, castagnoli, data) }

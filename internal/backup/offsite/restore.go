@@ -63,13 +63,25 @@ func (b *Bucket) restore(ctx context.Context, r backup.Restore, fetch func(scrat
 	return state, r.Run()
 }
 
+// addJump adds the bucket's jump to the operator's. The bucket does not know of an earlier restore
+// whose cluster has never uploaded, but the data that was moved aside may show that restore.
 func (s *State) addJump(ctx context.Context, r *backup.Restore) error {
 	index, revision, err := s.catalog.highest(ctx)
-	if s.hasV3 || revision > v3db.FirstRevision { // otherwise the v3 API stays unopened
-		r.BumpRevision = cmp.Or(r.BumpRevision, r.Bump) + max(revision, s.last.Revision) - s.last.Revision + revisionJump
+	if err != nil {
+		return err
 	}
-	r.Bump += max(index, s.last.Index) - s.last.Index + indexJump
-	return err
+	highest := backup.Counters{Index: max(index, s.last.Index), Revision: max(revision, s.last.Revision)}
+	if r.Bump == 0 {
+		jump := backup.Counters{Index: indexJump, Revision: revisionJump}
+		if err := r.CheckEarlierRestores(highest, jump); err != nil {
+			return err
+		}
+	}
+	if s.hasV3 || revision > v3db.FirstRevision { // otherwise the v3 API stays unopened
+		r.BumpRevision = cmp.Or(r.BumpRevision, r.Bump) + highest.Revision - s.last.Revision + revisionJump
+	}
+	r.Bump += highest.Index - s.last.Index + indexJump
+	return nil
 }
 
 // authority returns nil if the cluster was not made with --init.
