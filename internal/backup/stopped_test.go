@@ -42,7 +42,7 @@ func TestRestoreFollower(t *testing.T) {
 	follower, s := c.Without(leader)[0], leader.Process()
 	must.Succeed(t, connect(t, s).Share(t.Context(), "/s", ""))
 	early := newPath(t)
-	content.ReadV3(t, follower.Endpoint, 1)
+	content.ReadV3(t, follower.Endpoint, 2) // revision 1 has no event that could end the watch
 	pando(t, "backup", "--data-dir", follower.Dir, "--backup-dir", early)
 	want := fillBoth(t, s)
 	follower.Kill()
