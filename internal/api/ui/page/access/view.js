@@ -127,7 +127,6 @@ pando user passwd NAME            # or, with --init: pando cert NAME --out DIR`;
 
 const toTake = `pando user revoke NAME --roles ROLE
 pando role revoke ROLE --path '/prod/db/*' --readwrite
-pando role revoke ROLE --path /prod/db --readwrite    # v2's directory too, unless you use --init
 pando user remove NAME
 pando role remove ROLE`;
 
