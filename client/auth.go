@@ -194,3 +194,13 @@ func (c *Client) AuthEnabled(ctx context.Context) (bool, error) {
 	err := c.document(ctx, http.MethodGet, enablePath, nil, &status)
 	return status.Enabled, err
 }
+
+// V3HasPasswords reports whether a member says that authentication is on in the v3 API. It asks at
+// one of etcd's routes, and needs no password. etcd and releases before 1.14.0 never say so.
+func (c *Client) V3HasPasswords(ctx context.Context) (bool, error) {
+	resp, err := c.do(ctx, request{method: http.MethodGet, path: enablePath})
+	if err != nil {
+		return false, err
+	}
+	return resp.Header.Get("X-Pando-V3-Passwords") != "", resp.decode(nil)
+}

@@ -39,8 +39,9 @@ type Error struct {
 	// Key is the key that a request lacked the permission for, if that is known.
 	Key string `json:"-"`
 
-	unproven bool // the verdict is unknown, whatever the status suggests
-	inDoubt  bool // besides, the request was a write
+	unproven   bool // the verdict is unknown, whatever the status suggests
+	inDoubt    bool // besides, the request was a write
+	fromMember bool // the response had one of a member's marks
 }
 
 // refuse returns the error of a request that is not sent.
@@ -57,6 +58,12 @@ func IsRefusal(err error) bool {
 		return false
 	}
 	return endpoint.VerdictOf(endpoint.Response{Status: e.Status, Read: true}) == endpoint.Refused
+}
+
+// IsFromMember reports whether an error has the response of a member or a proxy, rather than a gateway's.
+func IsFromMember(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.fromMember
 }
 
 // Error has the form that etcd's own client gives it.
@@ -129,6 +136,7 @@ func readRefusal(r *reply) error {
 		e.Message = fmt.Sprintf("unexpected status code %d", r.StatusCode)
 	}
 	e.Status, e.unproven = r.StatusCode, r.verdict == endpoint.Unknown
+	e.fromMember = endpoint.Response{Header: r.Header, Body: string(body)}.FromMember()
 	e.inDoubt = e.unproven && r.wrote
 	if e.Code == CodeUnauthorized {
 		e.Key = keyInPath(r.Request.URL.Path)

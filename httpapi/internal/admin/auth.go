@@ -109,6 +109,9 @@ func (a *Auth) ServeEnable(w http.ResponseWriter, r *http.Request) error {
 	}
 	v := a.Server.View()
 	v.CountAuthLookup()
+	if a.Gate.Guard.At(v).V3 { // behind a gateway, this may be all that `pando user remove` learns about v3
+		w.Header().Set("X-Pando-V3-Passwords", "true")
+	}
 	wire.WriteJSON(w, http.StatusOK, struct {
 		Enabled bool `json:"enabled"`
 	}{v.AuthEnabled()})

@@ -46,18 +46,11 @@ type v3Command struct {
 
 func (w withdrawal) run(ctx context.Context, s *session.Session, c account.Registry) error {
 	rules, err := readRules(ctx, s, c)
-	if errors.Is(err, client.ErrNoAccessRoute) {
-		return w.runWithoutRules(ctx, s, c)
-	}
-	if client.IsRefusal(err) { // a gateway may pass on only etcd's routes
-		if err := w.change(new(policy.Rules)); err != nil {
-			return err
-		}
-		return fmt.Errorf("%s in v2, but v3 may still grant the same, because /v2/access cannot be read: %s. "+
-			"If v3 has the same account, repeat the command with --v3", w.done, s.Describe(err))
+	if client.IsFromMember(err) && !client.IsRefusal(err) {
+		return err // the member may lack a quorum, so a change would end in doubt
 	}
 	if err != nil {
-		return err
+		return w.runWithoutRules(ctx, s, c.(*client.Client))
 	}
 	rest := w.inV3(rules)
 	onlyInV3 := rules.SelfManaged && len(rest) > 0 && !w.inV2(rules)
@@ -77,14 +70,23 @@ func (w withdrawal) run(ctx context.Context, s *session.Session, c account.Regis
 	return acknowledge(s.Console, err, w.done)
 }
 
-// runWithoutRules is run for etcd, and for a release before 1.14.0. Neither shows v3's users to v2's root.
-func (w withdrawal) runWithoutRules(ctx context.Context, s *session.Session, c account.Registry) error {
+// runWithoutRules is run for etcd, for a release before 1.14.0, and behind a gateway that passes on only
+// etcd's routes. None of them shows v3's users to v2's root.
+func (w withdrawal) runWithoutRules(ctx context.Context, s *session.Session, c *client.Client) error {
+	guardsV3, err := c.V3HasPasswords(ctx)
+	if err != nil {
+		return err
+	}
 	selfManaged := false
-	if cfg := c.(*client.Client).Config(); cfg.TLS != nil {
+	if cfg := c.Config(); cfg.TLS != nil {
 		_, err := enroll.CertificatesAt(cfg.Endpoints, cfg.TLS).Holders(ctx)
 		selfManaged = err == nil
 	}
-	err := w.change(new(policy.Rules))
+	err = w.change(new(policy.Rules))
+	if err == nil && guardsV3 {
+		return fmt.Errorf("%s in v2, but v3 may still grant the same, because /v2/access cannot be read. "+
+			"If v3 has the same account, repeat the command with --v3", w.done)
+	}
 	if err == nil && selfManaged {
 		return fmt.Errorf("%s in v2, but v3 may still grant the same, because the member runs a release before 1.14.0. "+
 			"Repeat the command with --v3, and end a removed user's certificates with `pando cert revoke`", w.done)

@@ -1,6 +1,7 @@
 package admincmd_test
 
 import (
+	"fmt"
 	"net/http"
 	"os/exec"
 	"regexp"
@@ -134,20 +135,31 @@ func withStatus(status int) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }
 }
 
-var withdrawals = []string{
-	"role revoke shop --path /shop/* --write", "user revoke bob --roles shop", "role remove shop", "user remove bob",
-}
+func loginPage(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>Please sign in</html>") }
 
-func TestCommandsBehindAGatewayAdmitThatV3IsUnchecked(t *testing.T) {
+// Behind a gateway, the commands always change v2. They fail only if v3 has passwords.
+func TestCommandsBehindAGateway(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	s := withNamesakes(t, "pw")
-	clitest.Run(t, s, "auth enable", "-u root:pw --v3 auth enable")
-	gateway := behindGateway(t, s, withStatus(http.StatusForbidden))
-	for _, line := range withdrawals {
-		clitest.Says(t, 1, clitest.At(gateway, "-u root:pw "+line), " in v2, but v3 may still grant the same")
-	}
-	if got := clitest.Run(t, s, "-u root:pw user list"); got != "root\n" {
-		t.Errorf("v2 has the users %q", got)
+	for status, says := range []string{"", " in v2, but v3 may still grant the same"} {
+		s := withNamesakes(t, "pw")
+		clitest.Run(t, s, "auth enable")
+		if status != 0 {
+			clitest.Run(t, s, "-u root:pw --v3 auth enable")
+		}
+		for _, c := range []struct {
+			line      string
+			otherwise http.HandlerFunc
+		}{
+			{"role revoke shop --path /shop/* --write", loginPage},
+			{"user revoke bob --roles shop", withStatus(http.StatusServiceUnavailable)},
+			{"role remove shop", withStatus(http.StatusNotFound)},
+			{"user remove bob", withStatus(http.StatusForbidden)},
+		} {
+			clitest.Says(t, status, clitest.At(behindGateway(t, s, c.otherwise), "-u root:pw "+c.line), says)
+		}
+		if got := clitest.Run(t, s, "-u root:pw user list"); got != "root\n" {
+			t.Errorf("v2 has the users %q", got)
+		}
 	}
 }
