@@ -108,7 +108,7 @@ type Gap struct {
 func (g Gap) LastOf(kind mvccpb.Event_EventType) int64 { return g.touch.last[kind] }
 
 // Read is Reader.History for the gap, and needs no history. The part is empty and its Last is 0 if the
-// events are not in memory.
+// events are not in memory. A part that is not paid only says how many Bytes it needs.
 func (g Gap) Read(call Call, key, end []byte) (part HistoryPart, paid bool) {
 	if g.events == nil {
 		return part, true
@@ -120,18 +120,21 @@ func (g Gap) Read(call Call, key, end []byte) (part HistoryPart, paid bool) {
 	events := (*all)[g.touch.begin:g.touch.end]
 	events = events[sort.Search(len(events), func(i int) bool { return events[i].Kv.ModRevision >= g.From }):]
 	part.Last = g.Last
+	covered := 0
 	for i, e := range events {
 		if part.Bytes >= ShortBatch && e.Kv.ModRevision != events[i-1].Kv.ModRevision {
 			events, part.Last = events[:i], events[i-1].Kv.ModRevision
 			break
 		}
 		if covers(key, end, e.Kv.Key) {
-			part.Bytes += KeyBytes(e.Kv)
+			part.Bytes += KeyBytes(e.Kv) + KeyOverhead
+			covered++
 		}
 	}
 	if part.Bytes > 0 && !call.TryReserve(part.Bytes) {
-		return HistoryPart{}, false
+		return part, false
 	}
+	part.Events = make([]*mvccpb.Event, 0, covered)
 	for _, e := range events {
 		if covers(key, end, e.Kv.Key) {
 			part.Events = append(part.Events, e)

@@ -1,9 +1,10 @@
 package v3
 
 import (
+	"math"
 	"slices"
 
-	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"pando/internal/v3db"
 )
@@ -27,6 +28,7 @@ func (w *watches) catchUp() error {
 		return err
 	}
 	if watch.from < w.s.db.KV().FirstRev() { // asked after the read, which a compaction may have thinned
+		w.call.Unreserve(math.MaxInt64)
 		w.feed.drain()                // a report of progress in there would skip the missed events
 		return w.feed.handOver(watch) // mvcc reports it
 	}
@@ -41,24 +43,41 @@ func (w *watches) catchUp() error {
 	return nil
 }
 
-// readPart repeats read until the budget has paid for a part, and applies the watch's filters.
+// readPart repeats read until the budget has paid for sending a part, with the watch's filters and
+// previous values. No events stay in memory between two attempts: hundreds of streams may be waiting.
+// The part stays paid until tellPart ends.
 func (w *watches) readPart(watch *watcher, read func() (_ v3db.HistoryPart, paid bool)) (part v3db.HistoryPart, err error) {
-	err = w.feed.blocking(func() error {
-		return w.call.Retry(func() (paid bool) {
-			part, paid = read()
-			return paid
-		})
-	})
-	w.call.Unreserve(part.Bytes) // tell reserves for itself
-	part.Events = slices.DeleteFunc(part.Events, watch.drops)
+	var need int64
+	attempt := func() bool {
+		if need > 0 && !w.hasRoom(need) {
+			return false
+		}
+		found, paid := read()
+		if !paid {
+			need = max(need, found.Bytes)
+			return false
+		}
+		w.call.Unreserve(found.Bytes) // load reserves for itself
+		part.Last = found.Last
+		part.Events, paid = w.load(watch, slices.DeleteFunc(found.Events, watch.drops), &need)
+		return paid
+	}
+	err = w.feed.blocking(func() error { return w.call.Retry(attempt) })
 	return part, err
 }
 
+// tellPart sends what readPart has returned.
 func (w *watches) tellPart(watch *watcher, part v3db.HistoryPart) error {
+	defer w.call.Unreserve(math.MaxInt64)
 	if len(part.Events) == 0 {
 		return nil
 	}
-	return w.tellResponse(update{WatchResponse: mvcc.WatchResponse{Events: part.Events, Revision: part.Last}, watch: watch})
+	r := &pb.WatchResponse{Header: w.s.header(part.Last), WatchId: watch.id}
+	if err := w.s.authorizer.maySee(w.stream.Context(), watch, part.Events); err != nil {
+		return w.refuse(watch, r, err)
+	}
+	r.Events, watch.quiet = part.Events, false
+	return w.feed.blocking(func() error { return w.sendEvents(watch, r) })
 }
 
 // handOverCurrent gives mvcc a watch that has seen everything up to a revision. mvcc reports no

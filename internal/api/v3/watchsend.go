@@ -97,20 +97,29 @@ func (w *watches) tellResponse(u update) error {
 	defer w.call.Unreserve(math.MaxInt64)
 	return w.feed.blocking(func() error {
 		var need int64
-		if err := w.call.Retry(func() bool { return w.load(r, u, &need) }); err != nil {
+		err := w.call.Retry(func() (paid bool) {
+			r.Events, paid = w.load(watch, u.Events, &need)
+			return paid
+		})
+		if err != nil {
 			return err
 		}
-		if watch.fragments {
-			return w.sendFragments(r)
-		}
-		return w.sendParts(r)
+		return w.sendEvents(watch, r)
 	})
 }
 
-// load puts the events into an answer if there is memory for them. If not, it holds none, and need
-// says how much the next attempt should find before it reads anything.
-func (w *watches) load(r *pb.WatchResponse, u update, need *int64) bool {
-	size, paid := v3db.EventBytes(u.Events), int64(0)
+// sendEvents sends a response whose events are paid for.
+func (w *watches) sendEvents(watch *watcher, r *pb.WatchResponse) error {
+	if watch.fragments {
+		return w.sendFragments(r)
+	}
+	return w.sendParts(r)
+}
+
+// load returns the events as a watch wants them, if there is memory for them. If not, it holds none,
+// and need says how much the next attempt should find before it reads anything.
+func (w *watches) load(watch *watcher, events []*mvccpb.Event, need *int64) (_ []*mvccpb.Event, ok bool) {
+	size, paid := v3db.EventBytes(events), int64(0)
 	afford := func() bool {
 		if *need = max(*need, size); *need <= paid+v3db.UnpaidBytes {
 			return true
@@ -123,21 +132,19 @@ func (w *watches) load(r *pb.WatchResponse, u update, need *int64) bool {
 		return true
 	}
 	if !afford() {
-		return false
+		return nil, false
 	}
-	if !u.watch.previous {
-		r.Events = u.Events
-		return true
+	if !watch.previous {
+		return events, true
 	}
-	events := make([]*mvccpb.Event, len(u.Events))
-	for i, e := range u.Events {
-		events[i] = &mvccpb.Event{Type: e.Type, Kv: e.Kv, PrevKv: w.previous(e)}
-		if size += v3db.KeyBytes(events[i].PrevKv); !afford() {
-			return false
+	whole := make([]*mvccpb.Event, len(events))
+	for i, e := range events {
+		whole[i] = &mvccpb.Event{Type: e.Type, Kv: e.Kv, PrevKv: w.previous(e)}
+		if size += v3db.KeyBytes(whole[i].PrevKv); !afford() {
+			return nil, false
 		}
 	}
-	r.Events = events
-	return true
+	return whole, true
 }
 
 // previous returns what the key of an event was before, or nil if it is new or that is compacted.

@@ -35,6 +35,16 @@ func startCapped(t *testing.T, args ...string) *capped {
 	return c
 }
 
+// startInGroup starts a server in a real control group of 128 MiB.
+func startInGroup(t *testing.T) *capped {
+	t.Helper()
+	script := filepath.Join(t.TempDir(), "capped")
+	server.WriteProgram(t, script, "#!/bin/sh\necho $$ >"+need.MemoryGroup(t, 128<<20)+" && exec '"+server.Build(t)+"' \"$@\"\n")
+	c := &capped{t: t, options: server.Options{Binary: script, Args: []string{unhurried}}}
+	c.start()
+	return c
+}
+
 func (c *capped) start() {
 	c.t.Helper()
 	c.Server = server.Start(c.t, c.options)
@@ -351,10 +361,7 @@ func TestASharedDirectoryHasRoomToExpire(t *testing.T) {
 func TestAFullShareOfShortKeysStartsAgain(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
-	script := filepath.Join(t.TempDir(), "capped")
-	server.WriteProgram(t, script, "#!/bin/sh\necho $$ >"+need.MemoryGroup(t, 128<<20)+" && exec '"+server.Build(t)+"' \"$@\"\n")
-	c := &capped{t: t, options: server.Options{Binary: script, Args: []string{unhurried}}}
-	c.start()
+	c := startInGroup(t)
 	server.Pando(t, "--endpoints", c.Endpoint, "share", "/d")
 	c.fill(load{nameBytes: 11})
 	stored := c.count()

@@ -1,9 +1,13 @@
 package v3
 
 import (
+	"context"
+	"fmt"
+	"sync"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/metadata"
 
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -30,4 +34,32 @@ func TestACompactionAfterAWideDeletionEndsNoWatch(t *testing.T) {
 		t.Errorf("the watcher of another key has got %v and %v, want its put", r.Events, r.Err())
 	}
 	await(keys)
+}
+
+// Only a few streams at a time can pay for these events. The others must hold none while they wait.
+func TestStreamsThatWaitForAWideRevisionHoldNoEvents(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	const streams = 30
+	c := startInGroup(t)
+	granted, err := c.client.Grant(server.Context(t), 3600)
+	must.Succeed(t, err)
+	c.fill(load{nameBytes: 12, lease: granted.ID})
+	keys := int(c.count())
+	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
+	var all sync.WaitGroup
+	defer all.Wait()
+	defer cancel()
+	for n := range streams {
+		ownStream := metadata.AppendToOutgoingContext(ctx, "stream", fmt.Sprint(n))
+		events := c.client.Watch(ownStream, "/d/", clientv3.WithPrefix(), clientv3.WithPrevKV(), clientCreated)
+		<-events
+		all.Go(func() {
+			if r := <-events; len(r.Events) != keys {
+				t.Errorf("a watcher has got %d events and %v, want %d", len(r.Events), r.Err(), keys)
+			}
+		})
+	}
+	must.Return(t)(c.client.Revoke(server.Context(t), granted.ID))
+	all.Wait()
 }
