@@ -9,7 +9,7 @@ func TestBoundsAddUp(t *testing.T) {
 		maxQueued + maxUncommitted + // appended by a leader, not committed
 		2*maxBatch + // appended by a leader whose disk is slow
 		maxApplying + // handed to the apply goroutine
-		max(2*keepBytes, maxPinned) + // the log in memory, just before it is compacted
+		max(keepBytes/4*5, maxPinned) + // the log in memory, just before it is compacted
 		maxInflightBytes // on the way to a follower
 	if sum > planned {
 		t.Errorf("the bounds add up to %d MiB, want at most %d MiB", sum>>20, planned>>20)

@@ -18,7 +18,8 @@ type logStorage struct {
 	keepEntries uint64
 	keepBytes   int
 	keepPinned  int
-	pinned      uint64 // index from which entries are kept for a member that gets a snapshot; 0 if none
+	forHistory  func(usual int64) int64 // see Config.ForHistory; may be nil
+	pinned      uint64                  // index from which entries are kept for a member that gets a snapshot; 0 if none
 }
 
 func newLogStorage(cfg Config) *logStorage {
@@ -27,6 +28,7 @@ func newLogStorage(cfg Config) *logStorage {
 		keepEntries:   cmp.Or(cfg.keepEntries, keepEntries),
 		keepPinned:    cmp.Or(cfg.keepPinned, min(maxPinned, 2*cfg.memory())),
 		keepBytes:     min(keepBytes, cfg.memory()/2),
+		forHistory:    cfg.ForHistory,
 	}
 }
 
@@ -113,10 +115,19 @@ func dataBytes(ents []*raftpb.Entry) (n int) {
 	return n
 }
 
+// pinLimit is how many bytes of entries may stay for a member that takes a snapshot. Half of the usual
+// bound always remains, so that the member can catch up beside a steady writer.
+func (s *logStorage) pinLimit() int {
+	if s.forHistory == nil {
+		return s.keepPinned
+	}
+	return max(s.keepPinned/2, int(s.forHistory(int64(s.keepPinned))))
+}
+
 // compact removes applied entries beyond the bounds. It does so rarely and many at a time, because
 // each removal copies the rest. A follower that needs more gets a snapshot.
 //
-// Entries from the pinned one on stay until they exceed keepPinned; lost reports that the pin was
+// Entries from the pinned one on stay until they exceed pinLimit; lost reports that the pin was
 // given up.
 func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 	first, err := s.FirstIndex()
@@ -124,10 +135,11 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 		return false, err
 	}
 	held := applied - first + 1
-	if held < 2*s.keepEntries && s.bytes < 2*s.keepBytes {
+	tooLarge := s.bytes >= s.keepBytes/4*5
+	if held < 2*s.keepEntries && !tooLarge {
 		return false, nil
 	}
-	if s.pinned > 0 && s.bytes+int(held)*entryCost > s.keepPinned {
+	if s.pinned > 0 && s.bytes+int(held)*entryCost > s.pinLimit() {
 		s.pinned, lost = 0, true
 	}
 	if s.pinned > 0 && s.pinned < first+s.keepEntries {
@@ -137,7 +149,7 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 	if held > s.keepEntries {
 		to = applied - s.keepEntries
 	}
-	if s.bytes >= 2*s.keepBytes {
+	if tooLarge {
 		to = max(to, s.boundBySize(applied, s.keepBytes))
 	}
 	if s.pinned > 0 {

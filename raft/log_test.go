@@ -46,8 +46,32 @@ func TestLogInMemoryIsBoundedByBytes(t *testing.T) {
 		if _, err := s.compact(i); err != nil {
 			t.Fatal(err)
 		}
-		if s.bytes > 2*keepBytes {
+		if s.bytes > keepBytes/4*5 {
 			t.Fatalf("%d MiB are held", s.bytes>>20)
+		}
+	}
+}
+
+func TestPinnedLogGivesWayToTheStateByHalfAtMost(t *testing.T) {
+	const size, usual = 1 << 20, 16
+	for quarters, want := range map[int64]uint64{4: usual, 3: usual / 4 * 3, 1: usual / 2} {
+		s := newLogStorage(Config{
+			logMemory: size, keepPinned: usual * size,
+			ForHistory: func(bytes int64) int64 { return bytes / 4 * quarters },
+		})
+		s.pinned = 1
+		var last uint64
+		for s.pinned > 0 {
+			last++
+			if err := s.append(entries(last, 1, size)); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.compact(last); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if last != want {
+			t.Errorf("with %d quarters left by the state, the pin ends at %d MiB, want %d", quarters, last, want)
 		}
 	}
 }

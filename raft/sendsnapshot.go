@@ -211,7 +211,7 @@ func (s *snapshots) compact(applied uint64) {
 		if t.index > 0 && !t.over {
 			t.index, t.outgrown = 0, true
 			s.log.Warn("more was written than is kept for a member that takes a snapshot: it will need another one",
-				zap.String("member", s.cfg.Roster.Name(id)), zap.Int("limit", s.storage.keepPinned))
+				zap.String("member", s.cfg.Roster.Name(id)), zap.Int("limit", s.storage.pinLimit()))
 		}
 	}
 }

@@ -66,6 +66,14 @@ type simMember struct {
 	ops      []operation  // of clients, whose outcome is open
 }
 
+// forHistory lets the state of a small container grow and shrink as entries are applied.
+func (m *simMember) forHistory(usual int64) int64 {
+	if m.s.plan.logMemory == 0 {
+		return usual
+	}
+	return usual / int64(1+m.sm.published.Index/50%4)
+}
+
 // simConfig is that of a member.
 func (m *simMember) simConfig() Config {
 	p := m.s.plan
@@ -78,7 +86,7 @@ func (m *simMember) simConfig() Config {
 		SnapshotCount: p.snapshotCount, MaxSnapshots: 2, MaxWALs: 2,
 		Logger:      m.s.trace.logger(m),
 		segmentSize: p.segmentSize, keepEntries: p.keepEntries, keepPinned: p.keepPinned, logMemory: p.logMemory,
-		largeAppend: p.largeAppend, lateLog: p.lateLog,
+		largeAppend: p.largeAppend, lateLog: p.lateLog, ForHistory: m.forHistory,
 		Bootstrap: func() (recovery.Bootstrap, error) {
 			if m.wiped && m.s.repairs != nil {
 				return recovery.Bootstrap{}, errEmptied
