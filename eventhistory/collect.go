@@ -13,15 +13,15 @@ import (
 func (h *Hub) Collect(events iter.Seq[*Event]) []*Event {
 	var kept byIndex
 	var bytes int64
-	capacity := h.Capacity()
+	capacity, maxBytes := h.Capacity(), h.maxBytes.Load()
 	for e := range events {
 		heap.Push(&kept, e.forHistory())
 		bytes += e.Memory()
-		for len(kept) > capacity || bytes > h.maxBytes && len(kept) > 1 {
+		for len(kept) > capacity || bytes > maxBytes && len(kept) > 1 {
 			bytes -= heap.Pop(&kept).(*Event).Memory()
 		}
 		h.mu.Lock()
-		h.shrink(h.maxBytes - bytes)
+		h.shrink(maxBytes - bytes)
 		h.mu.Unlock()
 	}
 	sort.Sort(&kept)

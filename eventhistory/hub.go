@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 )
 
 // Hub is the window of past events and everybody who waits for the next one.
@@ -11,7 +12,7 @@ type Hub struct {
 	mu       sync.Mutex
 	window   window
 	overflow overflow
-	maxBytes int64 // of window and overflow together
+	maxBytes atomic.Int64 // of window and overflow together
 	// liveFrom is the first index that the live rules can judge. A snapshot may bring earlier events
 	// back, but not the watched paths that they have removed.
 	liveFrom uint64
@@ -59,7 +60,19 @@ func (e *ClearedError) Error() string {
 // New returns an empty hub at index 0 that keeps the last capacity events. The keys API promises 1000.
 // It also drops the oldest events while the Event.Memory of all is above maxBytes, but always keeps the newest.
 func New(capacity int, maxBytes int64) *Hub {
-	return &Hub{window: newWindow(capacity, eventsPerBlock, 0), maxBytes: maxBytes, searchLimit: eventsPerSearch}
+	h := &Hub{window: newWindow(capacity, eventsPerBlock, 0), searchLimit: eventsPerSearch}
+	h.maxBytes.Store(maxBytes)
+	return h
+}
+
+// SetMaxBytes changes the bound in bytes, and drops the events that exceed the new bound.
+func (h *Hub) SetMaxBytes(maxBytes int64) {
+	if h.maxBytes.Swap(maxBytes) <= maxBytes {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.shrink(maxBytes)
 }
 
 // Publish adds a batch to the window and calls show, which makes the tree after the batch visible to readers. No watch is
@@ -106,7 +119,7 @@ func (h *Hub) keep(s slot) {
 		h.overflow.save(h.window.pop())
 	}
 	h.window.push(s)
-	h.shrink(h.maxBytes)
+	h.shrink(h.maxBytes.Load())
 }
 
 // shrink drops the oldest events until the others fit into so many bytes, or one is left.

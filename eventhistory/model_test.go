@@ -58,7 +58,7 @@ func runModel(t *testing.T, seed uint64) {
 	m.hub.window.block = 1 << rng.IntN(4)
 	m.hub.searchLimit = 1 + rng.IntN(2*capacity)
 	if rng.IntN(2) == 0 {
-		m.hub.maxBytes = rng.Int64N(4 * modelValue)
+		m.hub.SetMaxBytes(rng.Int64N(4 * modelValue))
 	}
 	for range 300 {
 		switch n := rng.IntN(100); {
@@ -68,8 +68,11 @@ func runModel(t *testing.T, seed uint64) {
 			m.notify()
 		case n < 70:
 			m.watch()
-		case n < 95:
+		case n < 94:
 			m.next()
+		case n < 95:
+			m.hub.SetMaxBytes(rng.Int64N(8 * modelValue))
+			m.followBytes()
 		case n < 98:
 			m.close()
 		case n < 99:
@@ -133,7 +136,7 @@ func (m *model) followBytes() {
 			bytes += newSlot(c.Event, modelPaths).bytes
 		}
 	}
-	if oldest < m.oldest || oldest > m.published || bytes <= m.hub.maxBytes {
+	if oldest < m.oldest || oldest > m.published || bytes <= m.hub.maxBytes.Load() {
 		m.t.Errorf("the window begins at %d, not %d; one more event makes %d bytes", oldest, m.oldest, bytes)
 	}
 	m.oldest = oldest
@@ -154,8 +157,8 @@ func (m *model) checkBytes() {
 	if w := &m.hub.window; len(w.filters) > 1 && w.filterStart(w.oldest) == w.filterStart(w.last) {
 		m.t.Errorf("%d filters for %d events", len(w.filters), w.len())
 	}
-	if events > 1 && bytes > m.hub.maxBytes {
-		m.t.Errorf("%d events have %d bytes, above %d", events, bytes, m.hub.maxBytes)
+	if events > 1 && bytes > m.hub.maxBytes.Load() {
+		m.t.Errorf("%d events have %d bytes, above %d", events, bytes, m.hub.maxBytes.Load())
 	}
 }
 

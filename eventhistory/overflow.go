@@ -47,7 +47,7 @@ func (h *Hub) Congested() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	behind := h.parked < h.count || len(h.pending) > 0
-	return behind && h.window.bytes+h.overflow.bytes > h.maxBytes/2
+	return behind && h.window.bytes+h.overflow.bytes > h.maxBytes.Load()/2
 }
 
 // save is offered each event that leaves the full window.

@@ -63,7 +63,7 @@ func TestRestoreRevivesNoStreamThatTheWindowHasPassed(t *testing.T) {
 	b := newBench(t, 10)
 	slow := b.watch("/d/x", false, true, 0)
 	var events []*Event
-	b.hub.maxBytes = 1
+	b.hub.SetMaxBytes(1)
 	for _, c := range []Change{
 		b.store.put("/d", true), b.store.put("/d/x", false), b.store.remove("delete", "/d"), b.store.put("/e", false),
 	} {
@@ -71,7 +71,7 @@ func TestRestoreRevivesNoStreamThatTheWindowHasPassed(t *testing.T) {
 		b.hub.Publish([]Change{c}, nil)
 		b.hub.Notify()
 	}
-	b.hub.maxBytes = 1 << 20
+	b.hub.SetMaxBytes(1 << 20)
 	b.hub.Restore(events, 4, nil)
 	if e, err := poll(slow); e != events[1] {
 		t.Fatalf("the event that it was handed: %v, %v", e, err)

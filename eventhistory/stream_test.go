@@ -91,7 +91,7 @@ func TestBatchLargerThanTheWindow(t *testing.T) {
 func TestStepsOfAnExpiryAreOneBatch(t *testing.T) {
 	for _, capacity := range []int{4, 4 * minExpiryStep} {
 		b := newBench(t, capacity)
-		b.hub.maxBytes = 16 * minExpiryStep * eventMemory
+		b.hub.SetMaxBytes(16 * minExpiryStep * eventMemory)
 		stream := b.watch("/", true, true, 0)
 		var all []uint64
 		for range 10 {

@@ -73,6 +73,7 @@ type parts struct {
 	past    *past.Past
 	offsite *offsite.Writer // nil without --backup-url
 
+	eventBytes int64       // the usual bound of v2's past events; see fitEvents
 	connecting atomic.Bool // see awaitConnection
 
 	// Set by connect.
@@ -148,9 +149,9 @@ func (p *parts) prepare() error {
 		DataDir: cfg.DataDir, Forget: cfg.ForceNewCluster, Logger: p.log,
 		Damage: func() error { return p.member.Database().Damage() },
 	})
-	eventBytes := cmp.Or(cfg.Limits.EventBytes, host.ProcessMemoryLimit().Events())
+	p.eventBytes = cmp.Or(cfg.Limits.EventBytes, host.ProcessMemoryLimit().Events())
 	p.clock = clock.New(p.life)
-	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: eventBytes, Now: p.clock.Now})
+	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: p.eventBytes, Now: p.clock.Now})
 	account := quota.NewAccount(tree, host.ReadLimits().Memory)
 	p.member = member.New(p.life, member.Options{
 		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log, Account: account,
@@ -217,6 +218,7 @@ func (p *parts) openLog() error {
 	state := machine.Options{
 		V3: p.databaseOptions(), Checkpoint: p.checker.Checkpoint, Synced: p.begin.Mark.Applied,
 		Published: func() {
+			p.fitEvents()
 			p.links.Update()
 			p.past.Published()
 			if p.offsite != nil {
@@ -228,6 +230,7 @@ func (p *parts) openLog() error {
 	others := bootstrap.Network{Peers: patient, Etcd3: p.etcds}
 	engine := p.begin.Hooks(others, p.member.Store)
 	engine.Transport, engine.Snapshots, engine.Retire = p.links, p.links, p.past.Retire
+	engine.ForHistory = p.member.Account.ForHistory
 	engine.Replacing = func(applied, term uint64) { p.forks.SetAside(applied, term) }
 	engine.Cautious, engine.CaughtUpBefore, engine.Connecting = p.cfg.Repair, p.caughtUpBefore, p.connecting.Load
 	if p.begin.MayHaveLostData() {
@@ -245,6 +248,15 @@ func (p *parts) openLog() error {
 	p.log.Info(fmt.Sprintf("this is member %s (%x) of cluster %x", p.cfg.Name, p.member.MemberID(), p.member.ClusterID()))
 	p.begin.LastEntry = p.member.Machine.LastAtStart()
 	return p.begin.LogOpened(p.member.Node, p.ports)
+}
+
+// fitEvents lets v2's past events give way to the keys, unless the operator has set their bound.
+func (p *parts) fitEvents() {
+	account := p.member.Account
+	account.Recount()
+	if p.cfg.Limits.EventBytes == 0 {
+		p.member.Store.Hub().SetMaxBytes(account.ForHistory(p.eventBytes))
+	}
 }
 
 // connect starts the transport.

@@ -19,7 +19,7 @@ func ProcessMemoryLimit() MemoryLimit { return MemoryLimit(min(debug.SetMemoryLi
 // A container of 64 MiB gets more than its part, so that 100,000 keys of 100 bytes fit.
 func (l MemoryLimit) Tree() int64 { return int64(max(l/8*3, min(l/2, 19<<20))) }
 
-// Events is the default bound of the event history.
+// Events is the default bound of the event history. quota.Account lowers it beside many keys.
 func (l MemoryLimit) Events() int64 { return int64(max(l/8, 16<<20)) }
 
 // Log is how much log leads to a snapshot at the latest, and how much stays in memory for followers.

@@ -125,10 +125,23 @@ func (m *Member) Propose(ctx context.Context, id uint64, data []byte) (any, raft
 	return result, took, fromEngine(err)
 }
 
+// largeEntry is from how many bytes on an entry's copies can outrun the garbage collector.
+const largeEntry = 32 << 10
+
+// AwaitCollection waits while garbage endangers the process: see quota.Account.
+func (m *Member) AwaitCollection() {
+	if m.Account != nil {
+		m.Account.AwaitCollection()
+	}
+}
+
 // propose hands an entry to the log under the rules that authorized its request, and waits until it
 // has been applied. If a change of the rules comes first, the request is decided and proposed again.
 func (m *Member) propose(ctx context.Context, id uint64, data []byte, by *access.Admission) (any, raft.Timing, error) {
 	began, hasTurn := time.Now(), false
+	if len(data) >= largeEntry {
+		m.AwaitCollection()
+	}
 	for patience := m.RequestTimeout(); patience > 0; patience = m.RequestTimeout() - time.Since(began) {
 		by.Proposed = true
 		var took raft.Timing

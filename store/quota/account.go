@@ -2,6 +2,8 @@ package quota
 
 import (
 	"cmp"
+	"sync"
+	"sync/atomic"
 
 	"pando/internal/host"
 	"pando/store"
@@ -11,7 +13,8 @@ import (
 //
 // Together the keys may take five eighths of the memory that the program itself leaves. Each API is
 // sure of one eighth, so neither can take more than half. The other three eighths are for the log,
-// v2's events, the clients, compaction and garbage.
+// v2's events, the clients, compaction and garbage. Those were sized to fit beside v2's quota of three
+// eighths, so the histories give way to any further keys: see ForHistory.
 //
 // The memory is counted, and not measured. The heap also holds garbage and the requests of clients,
 // and a start has neither. The count decides only what this member proposes.
@@ -19,6 +22,9 @@ type Account struct {
 	memory int64
 	v2     *store.Store
 	v3     V3
+	keys   atomic.Int64 // the bytes of both APIs at the last Recount
+
+	collecting sync.Mutex // see AwaitCollection
 }
 
 // V3 is the v3 half of the state.
@@ -72,4 +78,21 @@ func (a *Account) Usage() (used, bound int64) {
 	v2 := Used(a.v2.View())
 	v3, _ := a.v3.Memory()
 	return v2 + v3, v2 + a.RoomForV3()
+}
+
+// Recount updates the count that ForHistory uses. The apply goroutine calls it after each batch.
+func (a *Account) Recount() {
+	v3, _ := a.v3.Memory()
+	a.keys.Store(Used(a.v2.View()) + v3)
+}
+
+// ForHistory returns what the keys leave of the usual bound of a history, such as v2's past events.
+// That is the whole bound while the keys take up to three eighths of the memory. It then falls evenly,
+// to a quarter in a full account. ForHistory never waits.
+func (a *Account) ForHistory(usual int64) int64 {
+	excess := float64(a.keys.Load())/float64(a.memory) - 3.0/8
+	if excess <= 0 {
+		return usual
+	}
+	return int64(float64(usual) * max(1-3*excess, 1.0/4))
 }

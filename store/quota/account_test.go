@@ -98,3 +98,14 @@ func TestV3HistoryGoesOnlyIfItIsInTheWay(t *testing.T) {
 		t.Errorf("the history has stopped a write: %v", refusal)
 	}
 }
+
+func TestHistoriesGiveWayOnlyToKeysBeyondTheV2Quota(t *testing.T) {
+	const usual = 16 * mib
+	for keysMiB, wantMiB := range map[int64]int64{0: 16, 24: 16, 32: 10, 40: 4, 64: 4} {
+		a, _ := smallMachine(0, &countedV3{keys: keysMiB * mib})
+		a.Recount()
+		if got := a.ForHistory(usual); (got+mib/2)/mib != wantMiB {
+			t.Errorf("beside %d MiB of keys, a history may take %d bytes, want %d MiB", keysMiB, got, wantMiB)
+		}
+	}
+}

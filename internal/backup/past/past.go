@@ -33,6 +33,8 @@ type Member interface {
 	PandoPeers() []uint64
 	// FreeBytes is how much can be written to the fuller disk.
 	FreeBytes() int64
+	// AwaitCollection waits while garbage endangers the process.
+	AwaitCollection()
 }
 
 // Options configure a Past.

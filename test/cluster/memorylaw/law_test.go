@@ -11,7 +11,9 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,6 +26,7 @@ import (
 	"pando/test/harness/seeds"
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
+	"pando/test/harness/timing"
 )
 
 const (
@@ -150,4 +153,45 @@ func TestNoMixOfRequestsEndsAMember(t *testing.T) {
 		}
 		l.round(chosen...)
 	}
+}
+
+// Many small keys make each collection slow, and large values make garbage fast. The events and the log
+// for a paused member take what is left.
+func TestLargeValuesBesideAFullAccount(t *testing.T) {
+	need.Full(t)
+	const writers = 3
+	l := newLaw(t, 128<<20)
+	large := strings.Repeat("v", 1_000_000)
+	overwrite := func(times int) deed {
+		var writer atomic.Int32
+		return deed{"overwrite a large value", func(a *actor) (err error) {
+			a.member, a.value = l.members[0], large
+			key := []string{fmt.Sprint("/large/", writer.Add(1)%writers)}
+			for ; err == nil && a.requests < times; a.requests++ {
+				err = a.putV2(key, 0)
+			}
+			if err != nil {
+				t.Errorf("a value of the same size is refused: %v", err)
+			}
+			return err
+		}}
+	}
+	first := overwrite(1)
+	l.round(first, first, first)
+
+	a := l.newActor(t.Context())
+	a.padding, a.value = strings.Repeat("n", 200), ""
+	t.Log(fillV3.do(a))
+	a.padding, a.value, a.perRequest = "", large[:1000], 128
+	t.Log(a.repeat(func(keys []string) error { return a.putV2(keys, 0) }))
+
+	steady := overwrite(50)
+	l.round(steady, steady, steady)
+	l.cluster.MoveLeader(l.members[0].Member)
+	l.round(steady, steady, steady, deed{"pause a follower", func(*actor) error {
+		l.members[2].Pause()
+		timing.Hold(4 * time.Second)
+		l.members[2].Resume()
+		return nil
+	}})
 }
