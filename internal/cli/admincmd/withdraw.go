@@ -74,16 +74,14 @@ func (w withdrawal) run(ctx context.Context, s *session.Session, c account.Regis
 // etcd's routes. None of them shows v3's users to v2's root.
 func (w withdrawal) runWithoutRules(ctx context.Context, s *session.Session, c *client.Client) error {
 	guardsV3, err := c.V3HasPasswords(ctx)
-	if err != nil {
-		return err
-	}
+	mayGuardV3 := guardsV3 || err != nil // a gateway may refuse that route too
 	selfManaged := false
 	if cfg := c.Config(); cfg.TLS != nil {
 		_, err := enroll.CertificatesAt(cfg.Endpoints, cfg.TLS).Holders(ctx)
 		selfManaged = err == nil
 	}
 	err = w.change(new(policy.Rules))
-	if err == nil && guardsV3 {
+	if err == nil && mayGuardV3 {
 		return fmt.Errorf("%s in v2, but v3 may still grant the same, because /v2/access cannot be read. "+
 			"If v3 has the same account, repeat the command with --v3", w.done)
 	}

@@ -163,3 +163,22 @@ func TestCommandsBehindAGateway(t *testing.T) {
 		}
 	}
 }
+
+// A gateway may refuse the route that switches passwords off. It then hides all that is known of v3.
+func TestRemovalBehindAGatewayThatGuardsTheSwitch(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
+	clitest.Run(t, s, "user add bob:pw")
+	gateway := clitest.Intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != "/v2/access" && r.URL.Path != "/v2/auth/enable" {
+			return false
+		}
+		w.WriteHeader(http.StatusForbidden)
+		return true
+	})
+	clitest.Says(t, 1, clitest.At(gateway, "user remove bob"), "removed in v2, but v3 may still grant the same")
+	if got := clitest.Run(t, s, "user list"); got != "" {
+		t.Errorf("v2 has the users %q", got)
+	}
+}
