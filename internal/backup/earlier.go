@@ -36,12 +36,15 @@ func (r *Restore) CheckEarlierRestores(from, jump Counters) error {
 	if where == "" {
 		return nil
 	}
-	advice := fmt.Sprint("--bump-index ", bumpBeyond(reached.Index, from.Index))
+	// The index goes into the cluster's ID, and the revision does not. A member on a new disk gets no
+	// refusal, and must not join the others with the default jump, because its revision would differ.
+	indexJump := max(bumpBeyond(reached.Index, from.Index), 2*DefaultBump)
+	advice := fmt.Sprint("--bump-index ", indexJump)
 	if reached.Revision > 0 {
 		advice += fmt.Sprintf(" --bump-revision %d --mark-compacted", bumpBeyond(reached.Revision, from.Revision))
 	}
 	return fmt.Errorf("the data in %s is far ahead of this backup, probably because of an earlier restore. "+
-		"Indexes, revisions and fencing tokens could repeat: run `pando restore` with %s, on every member",
+		"Indexes, revisions and fencing tokens could repeat: run `pando restore` with %s, on every member that you restore",
 		where, advice)
 }
 

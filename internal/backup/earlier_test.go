@@ -3,6 +3,8 @@ package backup_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"pando/test/harness/clitest"
@@ -45,5 +47,29 @@ func TestRestoreDoesNotGoBackBehindAnEarlierRestore(t *testing.T) {
 			must.Succeed(t, os.Rename(dir+aside, moving), os.RemoveAll(dir), os.Rename(moving, dir+".old"))
 			pando(t, "restore", wednesday, "--data-dir", dir)
 		})
+	}
+}
+
+// A member on a new disk sees no earlier restore, and so takes the default jump. If it formed one cluster
+// with the members that have followed the advice, their revisions would differ.
+func TestAdvisedRestoreFormsNoClusterWithADefaultRestore(t *testing.T) {
+	need.Long(t)
+	file, advised, unaware := newPath(t), newPath(t), newPath(t)
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "set --v3 a 1", "backup "+file)
+	s.Kill()
+	restore := func(name, dir string, flags ...string) []string {
+		const cluster = "a=http://127.0.0.1:1,b=http://127.0.0.1:2"
+		return append([]string{"restore", file, "--name", name, "--data-dir", dir, "--initial-cluster", cluster}, flags...)
+	}
+	asFromBucket := strings.Fields("--bump-index 10000000 --bump-revision 1000000000 --mark-compacted")
+	pando(t, restore("a", advised+".old", asFromBucket...)...)
+
+	refusal, _ := server.TryPando(t, restore("a", advised)...)
+	advice := regexp.MustCompile(`--bump-index \d+ --bump-revision \d+ --mark-compacted`).FindString(refusal)
+	pando(t, restore("a", advised, strings.Fields(advice)...)...)
+	pando(t, restore("b", unaware)...)
+	if clusterID(t, advised) == clusterID(t, unaware) {
+		t.Errorf("%s leads to the cluster ID of a restore without flags", advice)
 	}
 }

@@ -78,7 +78,7 @@ func TestFileDoesNotGoBackBehindARestoreFromTheBucket(t *testing.T) {
 	seen, after := nextTokens(t, s), backUp(t, s)
 	setAside(t, s)
 
-	const advice = "--bump-index 100000000 --bump-revision 1100000000 --mark-compacted"
+	const advice = "--bump-index 200000000 --bump-revision 1100000000 --mark-compacted"
 	member := []string{"--initial-advertise-peer-urls", "http://" + server.FreeAddr(t)}
 	for _, args := range [][]string{{withoutV3}, {before}, append(member, before)} {
 		restoreAsAdvised(t, advice, append(args, "--data-dir", dir)...)
@@ -95,7 +95,7 @@ func TestBucketDoesNotGoBackBehindARestoreThatItLacks(t *testing.T) {
 		advice            string
 	}{
 		"file":             {true, false, "--bump-index 200000000"},
-		"bucket":           {false, false, "--bump-index 100000000 --bump-revision 1100000000 --mark-compacted"},
+		"bucket":           {false, false, "--bump-index 200000000 --bump-revision 1100000000 --mark-compacted"},
 		"file, uploaded":   {true, true, ""},
 		"bucket, uploaded": {false, true, ""},
 	} {
