@@ -36,9 +36,17 @@ func (c *Client) Members(ctx context.Context) ([]Member, error) {
 	return list.Members, err
 }
 
-// ClusterID is what the cluster calls itself.
+// ClusterID is what the cluster calls itself. It is "" if a gateway responds in the cluster's place.
 func (c *Client) ClusterID(ctx context.Context) (string, error) {
-	resp, err := c.do(ctx, request{method: http.MethodGet, path: membersPath})
+	if id, _ := c.clusterIDAt(ctx, membersPath); id != "" { // this route needs no rights
+		return id, nil
+	}
+	// A gateway may pass on only the keys API. The response about a missing key has the ID too.
+	return c.clusterIDAt(ctx, keyPath("/_pando-cluster"))
+}
+
+func (c *Client) clusterIDAt(ctx context.Context, path string) (string, error) {
+	resp, err := c.do(ctx, request{method: http.MethodGet, path: path})
 	if err != nil {
 		return "", err
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"pando/test/harness/clitest"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -32,6 +33,25 @@ func TestCopiesBehindAGatewayThatPassesOnlyEtcdsRoutes(t *testing.T) {
 	clitest.Says(t, 0, []string{"--no-sync", "mirror", "--once", gateway + "/c", gateway + "/d"})
 	if got := clitest.Run(t, s, "get /d/k"); got != "1\n" {
 		t.Errorf("the last copy has %q, want the value", got)
+	}
+}
+
+// Two clusters with equal keys differ only in their IDs, as they do when a mirror is restarted.
+func TestAMirrorBeginsAgainBehindAGatewayThatPassesOnlyKeys(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	source, destination := server.Start(t, server.Options{}), server.Start(t, server.Options{})
+	clitest.Run(t, source, "set /a/k 1")
+	clitest.Run(t, destination, "set /a/k 1")
+	for _, status := range []int{http.StatusForbidden, http.StatusNotFound, http.StatusServiceUnavailable} {
+		gateway := clitest.Intercepting(t, source, func(w http.ResponseWriter, r *http.Request) bool {
+			if strings.HasPrefix(r.URL.Path, "/v2/keys") {
+				return false
+			}
+			http.Error(w, "<h1>No such route</h1>", status)
+			return true
+		})
+		clitest.Says(t, 0, []string{"--no-sync", "mirror", "--once", gateway + "/a", destination.Endpoint + "/a"}, "0 changed")
 	}
 }
 
