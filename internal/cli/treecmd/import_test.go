@@ -102,7 +102,9 @@ func TestPruningTheRoot(t *testing.T) {
 	}
 	nested := clitest.Saved(t, `{"app": {"b": 1}}`)
 	for _, api := range []string{"--v3=false", "--v3"} {
+		flat := clitest.Saved(t, clitest.Run(t, s, api+" export --format flat /"))
 		clitest.Run(t, s, api+" set /team/a 1")
+		refuses(t, s, api+" import --prune --force --to / "+flat, "/team", "--format json or yaml")
 		refuses(t, s, api+" import --prune --force --to / "+nested, "/team", "Omit --to")
 		clitest.Run(t, s, api+" import --prune --force "+nested)
 		wantKeys(t, s, api, map[string]bool{"/team/a": true, "/app/a": false, "/app/b": true})

@@ -105,7 +105,8 @@ func (n names) checkRoot(con *console.Console, c comparison) error {
 	}
 	advice := "Add --force to remove such names"
 	if n.root == needsAnExport {
-		advice = "Only an export of / removes such names. Omit --to to prune only below the file's own top-level names"
+		advice = "Only an export of / with --format json or yaml removes such names. " +
+			"Omit --to to prune only below the file's own top-level names"
 	}
 	for there, err := range c.have {
 		if err != nil {
