@@ -129,9 +129,9 @@ func (m *Member) Propose(ctx context.Context, id uint64, data []byte) (any, raft
 const largeEntry = 32 << 10
 
 // AwaitCollection waits while garbage endangers the process: see quota.Account.
-func (m *Member) AwaitCollection() {
+func (m *Member) AwaitCollection(bytes int) {
 	if m.Account != nil {
-		m.Account.AwaitCollection()
+		m.Account.AwaitCollection(bytes)
 	}
 }
 
@@ -140,7 +140,7 @@ func (m *Member) AwaitCollection() {
 func (m *Member) propose(ctx context.Context, id uint64, data []byte, by *access.Admission) (any, raft.Timing, error) {
 	began, hasTurn := time.Now(), false
 	if len(data) >= largeEntry {
-		m.AwaitCollection()
+		m.AwaitCollection(len(data))
 	}
 	for patience := m.RequestTimeout(); patience > 0; patience = m.RequestTimeout() - time.Since(began) {
 		by.Proposed = true

@@ -24,7 +24,8 @@ type Account struct {
 	v3     V3
 	keys   atomic.Int64 // the bytes of both APIs at the last Recount
 
-	collecting sync.Mutex // see AwaitCollection
+	collecting  sync.Mutex // see AwaitCollection
+	uncollected int        // the bytes of its callers since the last collection; guarded by collecting
 }
 
 // V3 is the v3 half of the state.

@@ -22,11 +22,28 @@ func TestOnlyAProcessThatOutgrowsItsMachineCollects(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		usual := debug.SetMemoryLimit(c.limit)
-		a.AwaitCollection()
+		a.AwaitCollection(collectEvery)
 		debug.SetMemoryLimit(usual)
 		runtime.ReadMemStats(&after)
 		if got := after.NumForcedGC > before.NumForcedGC; got != c.want {
 			t.Errorf("%s: collected: %t, want %t", c.name, got, c.want)
 		}
+	}
+}
+
+// No collection brings this process below its limit, as in a full container of 64 MiB.
+func TestWritesOfMediumSizeShareACollection(t *testing.T) {
+	const writes, perCollection = 16, 8
+	a := &Account{memory: mib}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	usual := debug.SetMemoryLimit(mib)
+	for range writes {
+		a.AwaitCollection(collectEvery / perCollection)
+	}
+	debug.SetMemoryLimit(usual)
+	runtime.ReadMemStats(&after)
+	if got := after.NumForcedGC - before.NumForcedGC; got != writes/perCollection {
+		t.Errorf("%d writes have caused %d collections, want %d", writes, got, writes/perCollection)
 	}
 }

@@ -58,7 +58,7 @@ func (x *extractor) extractAll(ctx context.Context, p *Past) {
 			return
 		}
 		x.next = all[due].index + 1
-		p.member.AwaitCollection() // the entries of a whole segment become garbage
+		p.member.AwaitCollection(int(all[due].size)) // the entries of a whole segment become garbage
 		p.warn(p.extract(all, due))
 	}
 }

@@ -33,8 +33,8 @@ type Member interface {
 	PandoPeers() []uint64
 	// FreeBytes is how much can be written to the fuller disk.
 	FreeBytes() int64
-	// AwaitCollection waits while garbage endangers the process.
-	AwaitCollection()
+	// AwaitCollection comes before work on so many bytes, and waits while garbage endangers the process.
+	AwaitCollection(bytes int)
 }
 
 // Options configure a Past.

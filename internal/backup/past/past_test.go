@@ -41,7 +41,7 @@ func (g *rig) View() *store.View          { return g.store.View() }
 func (g *rig) Database() *v3db.Database   { return g.machine.Database() }
 func (g *rig) LeadsIn() uint64            { return g.leadsIn }
 func (g *rig) FreeBytes() int64           { return g.free }
-func (g *rig) AwaitCollection()           {}
+func (g *rig) AwaitCollection(int)        {}
 func (g *rig) Handle(string, peer.Answer) {}
 func (g *rig) PandoPeers() []uint64       { return []uint64{0, 1}[:len(g.others)] }
 
