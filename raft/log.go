@@ -142,8 +142,8 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 	if s.pinned > 0 && s.bytes+int(held)*entryCost > s.pinLimit() {
 		s.pinned, lost = 0, true
 	}
-	if s.pinned > 0 && s.pinned < first+s.keepEntries {
-		return false, nil // not worth the copy
+	if s.pinned > 0 && s.pinned < first {
+		return false, nil // the entries before the pin are gone already
 	}
 	to := first - 1
 	if held > s.keepEntries {

@@ -70,9 +70,34 @@ func TestPinnedLogGivesWayToTheStateByHalfAtMost(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if last != want {
-			t.Errorf("with %d quarters left by the state, the pin ends at %d MiB, want %d", quarters, last, want)
+		if kept := last - 1; kept != want { // the snapshot has the pinned entry itself
+			t.Errorf("with %d quarters left by the state, the pin ends at %d MiB, want %d", quarters, kept, want)
 		}
+	}
+}
+
+// The log has fewer than keepEntries entries, and is as large as it gets when the transfer begins.
+func TestEntriesBeforeThePinLeaveItsRoomFree(t *testing.T) {
+	const size, memory = 64 << 10, 160 // in entries
+	const pin = memory / 2
+	s := newLogStorage(Config{logMemory: memory * size, ForHistory: func(bytes int64) int64 { return bytes / 4 }})
+	for last := uint64(1); last < pin+memory; last++ {
+		if err := s.append(entries(last, 1, size)); err != nil {
+			t.Fatal(err)
+		}
+		if last == pin {
+			s.pinned = pin
+		}
+		lost, err := s.compact(last)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if lost {
+			t.Fatalf("the pin ends after %d entries, want %d", last-pin, memory)
+		}
+	}
+	if first, _ := s.FirstIndex(); first != pin+1 {
+		t.Errorf("the log begins at %d, want %d", first, pin+1)
 	}
 }
 
