@@ -37,6 +37,7 @@ type feed struct {
 	core    *core
 	// lostProgress says that a report on the progress of all watches was dropped.
 	lostProgress bool
+	outdated     int // how many responses in mvcc's queue are older than the newest watch with a revision
 
 	withheld *v3db.Withheld          // the next changes that mvcc will not see: see watchwithheld.go
 	gaps     map[*watcher][]v3db.Gap // of running watches; no response has passed over them yet
@@ -83,7 +84,11 @@ func (f *feed) close() {
 
 // start serves a watch from its revision on.
 func (f *feed) start(w *watcher) error {
-	if w.from == 0 || !f.historyTooLarge() {
+	if w.from == 0 {
+		return f.handOver(w)
+	}
+	f.voidProgress()
+	if !f.historyTooLarge() {
 		return f.handOver(w)
 	}
 	f.behind = append(f.behind, w)
@@ -186,13 +191,30 @@ func (f *feed) next() (fresh <-chan mvcc.WatchResponse, kept <-chan struct{}) {
 func (f *feed) identify(r mvcc.WatchResponse) (update, bool) {
 	mvcc.ReportEventReceived(len(r.Events))
 	f.noteWithheld()
-	if r.WatchID == noWatcher {
-		return update{WatchResponse: r}, f.mayTellProgress()
+	outdated := f.outdated > 0
+	if outdated {
+		f.outdated--
 	}
 	if w := f.running[r.WatchID]; w != nil {
 		return f.advance(w, r)
 	}
-	return update{}, false
+	if r.WatchID != noWatcher {
+		return update{}, false
+	}
+	if outdated {
+		f.lostProgress = true
+		return update{}, false
+	}
+	return update{WatchResponse: r}, f.mayTellProgress()
+}
+
+// voidProgress drops the queued reports on the progress of all watches. They are not true of a watch
+// that now begins in the past.
+func (f *feed) voidProgress() {
+	f.outdated = len(f.source.Chan())
+	kept := slices.DeleteFunc(f.backlog, func(u update) bool { return u.watch == nil })
+	f.lostProgress = f.lostProgress || len(kept) < len(f.backlog)
+	f.backlog = kept
 }
 
 // mayTellProgress reports whether mvcc's report on the progress of all watches is true.
