@@ -170,14 +170,16 @@ func TestBothRoutesHaveTheSameGuards(t *testing.T) {
 func TestRightsChangeDuringAWait(t *testing.T) {
 	t.Parallel()
 	w := start(t).with("Content-Type: application/json")
-	stranger := w.wait("/app/a")
+	stranger := w.wait("/app/early")
 	w.protect()
-	kept, revoked, locked := w.as(ann).wait("/app/a"), w.as(ann).wait("/exact"), w.as(ann).wait("/app/b")
 	admin := w.as(root)
+	admin.want(201, "PUT /v2/raw/app/early secret")
+	stranger(401) // before further waits are counted, because this one also ends without an event
+
+	kept, revoked, locked := w.as(ann).wait("/app/a"), w.as(ann).wait("/exact"), w.as(ann).wait("/app/b")
 	admin.want(200, `PUT /v2/auth/roles/app {"role":"app","revoke":{"kv":{"read":["/exact"]}}}`)
 	admin.want(201, "PUT /v2/raw/app/a secret")
 	admin.want(201, "PUT /v2/raw/exact secret")
-	stranger(401)
 	revoked(401)
 	kept(200)
 	admin.want(200, `PUT /v2/auth/users/ann {"user":"ann","password":"new"}`)
