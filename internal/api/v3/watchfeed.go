@@ -37,7 +37,7 @@ type feed struct {
 	core    *core
 	// lostProgress says that a report on the progress of all watches was dropped.
 	lostProgress bool
-	outdated     int // how many responses in mvcc's queue are older than the newest watch with a revision
+	outdated     int // how many responses in mvcc's queue are older than the newest watch from the past
 
 	withheld *v3db.Withheld          // the next changes that mvcc will not see: see watchwithheld.go
 	gaps     map[*watcher][]v3db.Gap // of running watches; no response has passed over them yet
@@ -87,7 +87,9 @@ func (f *feed) start(w *watcher) error {
 	if w.from == 0 {
 		return f.handOver(w)
 	}
-	f.voidProgress()
+	if w.from <= f.core.db.KV().Rev() {
+		f.voidProgress()
+	}
 	if !f.historyTooLarge() {
 		return f.handOver(w)
 	}
