@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -38,8 +39,12 @@ func (c *Client) Members(ctx context.Context) ([]Member, error) {
 
 // ClusterID is what the cluster calls itself. It is "" if a gateway responds in the cluster's place.
 func (c *Client) ClusterID(ctx context.Context) (string, error) {
-	if id, _ := c.clusterIDAt(ctx, membersPath); id != "" { // this route needs no rights
+	id, err := c.clusterIDAt(ctx, membersPath) // this route needs no rights
+	if id != "" {
 		return id, nil
+	}
+	if errors.Is(err, errNoAnswer) { // a second request would only double the wait
+		return "", err
 	}
 	// A gateway may pass on only the keys API. The response about a missing key has the ID too.
 	return c.clusterIDAt(ctx, keyPath("/_pando-cluster"))

@@ -25,3 +25,16 @@ func TestMembersSaysHowLongItWaits(t *testing.T) {
 		t.Errorf("the server has echoed %+v, %v", members, err)
 	}
 }
+
+func TestClusterIDWaitsOnceForAHungEndpoint(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer s.Close()
+	requests := 0
+	c, err := client.New(client.Config{
+		Endpoints: []string{s.URL}, Timeout: 50 * time.Millisecond, Trace: func(_, _, _ string) { requests++ },
+	})
+	must.Succeed(t, err)
+	if _, err := c.ClusterID(t.Context()); err == nil || requests != 1 {
+		t.Errorf("%d requests have ended with %v, want one that fails", requests, err)
+	}
+}
