@@ -57,17 +57,22 @@ func replaceBeside(c *cluster.Cluster, away, old, through *cluster.Member) *clus
 	c.AwaitLeader(c.Without(away)...)
 	added := c.Add(through)
 	added.Start()
-	c.Await("the new member's vote", cluster.Patience, func() error {
-		r, err := added.Request(cluster.Request, http.MethodGet, "/metrics", "")
+	awaitVote(c, added)
+	c.Remove(old, through)
+	old.Kill()
+	awaitWrite(c, added)
+	return added
+}
+
+// awaitVote waits until a member is a voter. A new member serves clients a moment earlier.
+func awaitVote(c *cluster.Cluster, m *cluster.Member) {
+	c.Await("the vote of "+m.Name, cluster.Patience, func() error {
+		r, err := m.Request(cluster.Request, http.MethodGet, "/metrics", "")
 		if err == nil && !strings.Contains(string(r.Body), "etcd_server_is_learner 0") {
 			return errors.New("it is a learner")
 		}
 		return err
 	})
-	c.Remove(old, through)
-	old.Kill()
-	awaitWrite(c, added)
-	return added
 }
 
 func comesBack(t *testing.T, c *cluster.Cluster, m *cluster.Member) {

@@ -112,6 +112,10 @@ func (v victim) insist(method, target, body string, done ...int) {
 // first to start. It is replaced when the others are back.
 func (v victim) startEmptyAndAlone() {
 	others := v.c.Without(v.Member)
+	for _, m := range others { // they have to be a quorum, and one may just have been replaced
+		awaitVote(v.c, m)
+	}
+	v.c.AwaitReady(others...) // a quorum read, after which each knows of the other's vote
 	v.c.KillAll()
 	v.Wipe()
 	v.Launch("--initial-cluster-state", "new")
