@@ -6,7 +6,7 @@
 #
 # Flags, PANDO_ and ETCD_ variables and a configuration file all outrank the defaults below.
 # `make image` gives the version of Go and the commit, so that the binary is the release's, byte for byte.
-ARG GO=1.26
+ARG GO=1.27
 FROM docker.io/library/golang:${GO}-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -202,7 +202,7 @@ fuzz: ## every fuzz target (or those that match FUZZ) for FUZZTIME; lists the fa
 	@test/harness/fuzz.sh '$(FUZZTIME)' '$(FUZZ)'
 
 # docs/dev/dependencies.md says why these modules stay at the versions that other modules require.
-HELD_MODULES = go.etcd.io/raft/v3 go.etcd.io/bbolt github.com/olekukonko/ll github.com/spf13/pflag github.com/dustin/go-humanize
+HELD_MODULES = go.etcd.io/raft/v3 go.etcd.io/bbolt github.com/spf13/pflag github.com/dustin/go-humanize
 LINKED_MODULES = $(sort $(shell go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}' .))
 .PHONY: update
 update: ## raises the modules that the binary links to their newest versions; needs only the Go proxy
@@ -214,7 +214,7 @@ update: ## raises the modules that the binary links to their newest versions; ne
 # this target uses the same Go as a release.
 .PHONY: vuln
 vuln: ## known vulnerabilities in what the binary calls, by govulncheck; fails if it cannot read vuln.go.dev, or the copy at VULNDB
-	@packaging/with-safe-go.sh go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 $(VULNDB:%=-db %) .
+	@packaging/with-safe-go.sh go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 $(VULNDB:%=-db %) .
 
 .PHONY: bench bench-page bench-go bench-compare bench-server bench-cluster bench-gray bench-timing
 bench: build ## the published figures, beside etcd 3.4, BINARIES (etcd 3.7) and the last RELEASE; takes ONLY, ROUNDS and QUICK: docs/dev/benchmarks.md

@@ -74,7 +74,7 @@ func TestABodyThatIsNotReadIsNotWaitedForEither(t *testing.T) {
 			start := time.Now()
 			c.Send(request + " HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{")
 			_, err := io.Copy(io.Discard, c.Reader)
-			took := time.Since(start) // Go 1.27 lingers for half a second before it closes the connection
+			took := time.Since(start) // net/http lingers for half a second before it closes the connection
 			if err != nil || took.Truncate(time.Second) != httpconn.PaceTimeout {
 				t.Errorf("%s: %v after %v", request, err, took)
 			}

@@ -1,15 +1,15 @@
 #!/bin/sh
 # usage: with-safe-go.sh COMMAND [ARGUMENT ...]
 # Runs a command with a Go that has the known fixes to code that Pando calls, for `make release` and
-# the Dockerfile. Before 1.26.10 a client can crash net/http's HTTP/2 server (GO-2026-6617), and
-# 1.26.12 has further fixes to net/http and crypto/tls.
+# the Dockerfile. Before 1.27.3 a client can crash net/http's HTTP/2 server (GO-2026-6617), and
+# 1.27.5 has further fixes to net/http and crypto/tls.
 # go.mod asks for less, so that `go run .` and the tests work without downloading a toolchain.
 set -eu
-safe=go1.26.12
+safe=go1.27.5
 
 version=$(go env GOVERSION)
 case ${version%%[ -]*} in # experiments and distributions add a suffix
-go1.26.[0-9] | go1.26.1[01] | go1.27.[0-4] | go1.2[67]rc* | go1.2[0-5]*) ;;
+go1.27.[0-4] | go1.27rc* | go1.2[0-6]*) ;;
 *) exec "$@" ;;
 esac
 

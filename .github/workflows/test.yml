@@ -29,7 +29,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       # Ubuntu gives an ordinary user no rights in a user namespace. The suites of the manual and of takeovers need them.
       - if: matrix.target == 'test'

@@ -7,7 +7,7 @@
 set -euo pipefail
 
 base=${BASE:-HEAD~1} bench=${BENCH:-.} benchtime=${BENCHTIME:-200ms} count=${COUNT:-6}
-benchstat=golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
+benchstat=golang.org/x/perf/cmd/benchstat@v0.0.0-20260929162123-406019bb8b68
 
 here=$PWD
 work=$(mktemp -d)

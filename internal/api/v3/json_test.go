@@ -43,7 +43,6 @@ func TestJSONSpellings(t *testing.T) {
 }
 
 // TestJSONRefusals: nothing is guessed, and the error names the field.
-// Where a pattern has two wordings, the second comes from the decoder of Go 1.27.
 func TestJSONRefusals(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"compare":[{"result":"NOTEQUAL"}]}`:               `result must be one of "EQUAL", "GREATER", "LESS", "NOT_EQUAL"`,
@@ -58,13 +57,13 @@ func TestJSONRefusals(t *testing.T) {
 		`{"compare":[{"version":1,"value":"YQ=="}]}`:        "version and value exclude each other",
 		`{"compare":[null]}`:                                "compare must not have null",
 		`{"compare":{}}`:                                    "compare must be a list",
-		`{"compare":[`:                                      "unexpected (EOF|end)",
-		`{"compare":[]`:                                     "unexpected (EOF|end)",
+		`{"compare":[`:                                      "unexpected end",
+		`{"compare":[]`:                                     "unexpected end",
 		`{"compare":[],}`:                                   "invalid character",
 		`{"compare":[]]`:                                    "invalid character",
 		`[]`:                                                "the request must be an object",
 		`{"success":[{"request_put":{"prev_kv":"false"}}]}`: "prev_kv must be true or false",
-		strings.Repeat(`{"success":[{"request_txn":`, maxJSONDepth) + `{}`: "nested too deeply|exceeded max depth",
+		strings.Repeat(`{"success":[{"request_txn":`, maxJSONDepth) + `{}`: "exceeded max depth",
 	} {
 		err := newJSONDecoder(strings.NewReader(text)).Decode(new(pb.TxnRequest))
 		if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {

@@ -180,11 +180,11 @@ func TestTheStreamFollowsARotation(t *testing.T) {
 		m.apply(set(key))
 		server.Until(t, "one line with "+encoded, func() bool {
 			text, _ := os.ReadFile(name)
-			lines := strings.ReplaceAll(string(text), "\ufffd", `\ufffd`) // Go 1.27 does not escape it
+			lines := string(text)
 			return strings.Contains(lines, encoded) && strings.Count(lines, "\n") == 1 && text[0] == '{'
 		})
 	}
-	await("/a\n\x1b\x7f\u009b\u202e<b>\xff", `"key":"/a\n\u001b\u007f\u009b\u202e\u003cb\u003e\ufffd"`)
+	await("/a\n\x1b\x7f\u009b\u202e<b>\xff", `"key":"/a\n\u001b\u007f\u009b\u202e\u003cb\u003e`+"\ufffd\"")
 	for i, rotate := range []func() error{
 		func() error { return os.Rename(name, name+".1") },
 		func() error { return os.Truncate(name, 0) },

@@ -123,7 +123,7 @@ func comparable(t *testing.T, text string) any {
 	if !strings.HasPrefix(text, "{") {
 		return text
 	}
-	text = strings.ReplaceAll(text, "unexpected end of JSON input", "unexpected EOF") // the wording of Go 1.27
+	text = strings.ReplaceAll(text, "unexpected end of JSON input", "unexpected EOF") // etcd was built with an older Go
 	var answer map[string]any
 	if err := json.Unmarshal([]byte(text), &answer); err != nil {
 		t.Fatalf("%q: %v", text, err)

@@ -2,18 +2,18 @@
 // stay out of the product's dependencies.
 module pando/test/clients/golang
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/coreos/go-etcd v2.0.0+incompatible
-	go.etcd.io/etcd/client/v2 v2.305.35
+	go.etcd.io/etcd/client/v2 v2.305.37
 )
 
 require (
-	github.com/coreos/go-semver v0.3.0 // indirect
-	github.com/json-iterator/go v1.1.11 // indirect
+	github.com/coreos/go-semver v0.3.1 // indirect
+	github.com/json-iterator/go v1.1.12 // indirect
 	github.com/modern-go/concurrent v0.0.0-20180306012644-bacd9c7ef1dd // indirect
-	github.com/modern-go/reflect2 v1.0.1 // indirect
-	go.etcd.io/etcd/api/v3 v3.5.35 // indirect
-	go.etcd.io/etcd/client/pkg/v3 v3.5.35 // indirect
+	github.com/modern-go/reflect2 v1.0.2 // indirect
+	go.etcd.io/etcd/api/v3 v3.5.37 // indirect
+	go.etcd.io/etcd/client/pkg/v3 v3.5.37 // indirect
 )

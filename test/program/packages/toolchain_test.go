@@ -29,8 +29,8 @@ echo "${GOTOOLCHAIN:-`+version+`}"`)
 }
 
 func TestReleaseGetsASafeGo(t *testing.T) {
-	const which, safe = "packaging/with-safe-go.sh go env GOVERSION", "go1.26.12"
-	for _, version := range []string{"go1.26.0", "go1.26.11", "go1.26.8-X:jsonv2", "go1.27rc1", "go1.27.4"} {
+	const which, safe = "packaging/with-safe-go.sh go env GOVERSION", "go1.27.5"
+	for _, version := range []string{"go1.26.12", "go1.27rc1", "go1.27.0", "go1.27.4", "go1.27.2-X:simd"} {
 		out, err := withGo(t, version, which)
 		if err != nil || !strings.Contains(out, "through the Go proxy") || !strings.HasSuffix(out, "\n"+safe+"\n") {
 			t.Errorf("%s: %v, %s", version, err, out)
@@ -44,7 +44,7 @@ func TestReleaseGetsASafeGo(t *testing.T) {
 			t.Errorf("%s, overruled: %v, %s", version, err, out)
 		}
 	}
-	for _, version := range []string{safe, "go1.26.13 X:jsonv2", "go1.27.5", "go1.27.10", "go1.28.0"} {
+	for _, version := range []string{safe, "go1.27.6 X:simd", "go1.27.10", "go1.28.0"} {
 		out, err := withGo(t, version, which)
 		if err != nil || out != version+"\n" {
 			t.Errorf("%s: %v, %s", version, err, out)

@@ -4,11 +4,9 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"go/build"
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -122,11 +120,6 @@ func TestTargetsAndHosts(t *testing.T) {
 	for i := range 2_000 {
 		fmt.Fprintf(&many, "h%d: v\r\n", i)
 	}
-	tunnel, manyHeaders, tooManyHeaders := "404 200", "200 200", ""
-	if slices.Contains(build.Default.ReleaseTags, "go1.27") {
-		// net/http closes the connection after a refused CONNECT, and accepts only 500 headers.
-		tunnel, manyHeaders, tooManyHeaders = "404", "431", "431"
-	}
 	for _, c := range []struct{ name, raw, want string }{
 		{"no host", "GET /version HTTP/1.1\r\n\r\n", "400"},
 		{"two hosts", "GET /version HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "400"},
@@ -138,9 +131,9 @@ func TestTargetsAndHosts(t *testing.T) {
 		{"a target with a user", "GET http://root:x@evil.example/version HTTP/1.1\r\nHost: h\r\n\r\n", "200 200"},
 		{"a target with a zero byte", "GET /v2/keys/\x00 HTTP/1.1\r\nHost: h\r\n\r\n", "400"},
 		{"a target with blanks", "GET /v2/keys/a b HTTP/1.1\r\nHost: h\r\n\r\n", "400"},
-		{"a tunnel", "CONNECT evil.example:80 HTTP/1.1\r\nHost: h\r\n\r\n", tunnel},
+		{"a tunnel", "CONNECT evil.example:80 HTTP/1.1\r\nHost: h\r\n\r\n", "404"},
 		{"a method of garbage", "G@T /version HTTP/1.1\r\nHost: h\r\n\r\n", "400"},
-		{"2,000 headers", "GET /version" + host + many.String() + "\r\n", manyHeaders},
+		{"2,000 headers", "GET /version" + host + many.String() + "\r\n", "431"},
 		{"headers of 1.2 MB", "GET /version" + host + strings.Repeat("X: "+strings.Repeat("x", 60_000)+"\r\n", 20) + "\r\n", "431"},
 	} {
 		for _, url := range []string{g.Endpoint, g.Peer} {
@@ -149,7 +142,7 @@ func TestTargetsAndHosts(t *testing.T) {
 			}
 		}
 	}
-	if got := exchange(g.dial(), "GET /version"+host+strings.Repeat(many.String(), 100)+"\r\n"); got != tooManyHeaders {
+	if got := exchange(g.dial(), "GET /version"+host+strings.Repeat(many.String(), 100)+"\r\n"); got != "431" {
 		t.Errorf("200,000 headers are answered: %s", got)
 	}
 	for _, url := range []string{g.Endpoint, g.Peer} {
