@@ -16,11 +16,8 @@ func IsForwarded(r *http.Request) bool {
 
 // ClientAddress is the address of the client, without its port.
 func ClientAddress(r *http.Request) string {
-	end := strings.LastIndexByte(r.RemoteAddr, ':') // each login asks, and net.SplitHostPort takes long
-	if end < 0 {
-		return r.RemoteAddr
-	}
-	return strings.TrimSuffix(strings.TrimPrefix(r.RemoteAddr[:end], "["), "]")
+	host, _, _ := strings.CutLast(r.RemoteAddr, ":") // each login asks, and net.SplitHostPort takes long
+	return strings.TrimSuffix(strings.TrimPrefix(host, "["), "]")
 }
 
 // DetachedContext is the context of a request that is carried out even if its client sends nothing

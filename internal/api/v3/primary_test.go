@@ -131,14 +131,12 @@ func TestLeasesLastUnderRandomElections(t *testing.T) {
 
 		for id := range int64(400) {
 			m.step(random, id+1)
-			time.Sleep(time.Duration(random.Int64N(int64(modelTTL))))
-			synctest.Wait()
+			synctest.Sleep(time.Duration(random.Int64N(int64(modelTTL))))
 		}
 		m.mu.Lock()
 		m.elect(1)
 		m.mu.Unlock()
-		time.Sleep(10 * modelTTL)
-		synctest.Wait()
+		synctest.Sleep(10 * modelTTL)
 		if len(m.ends) > 0 {
 			t.Errorf("%d leases have not ended", len(m.ends))
 		}

@@ -183,8 +183,7 @@ func (f *follower) wants(c keyChange) bool {
 // expectAll checks that each watch has got each of its events once, in order, and has been told so.
 func (k *watchedKeys) expectAll(all []*follower) {
 	k.t.Helper()
-	time.Sleep(8 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(8 * time.Second)
 	for _, f := range all {
 		want := slices.DeleteFunc(slices.Clone(k.changes), func(c keyChange) bool { return !f.wants(c) })
 		if !slices.Equal(f.seen, want) {

@@ -42,11 +42,11 @@ func (s *Session) ConnectionFlags() (words []string) {
 
 // cutLogin takes NAME:PASSWORD@ out of a URL, whose scheme may be missing, and returns the name.
 func cutLogin(text string) (rest, name string) {
-	at := strings.LastIndexByte(text, '@')
-	if at < 0 {
+	login, address, found := strings.CutLast(text, "@")
+	if !found {
 		return text, ""
 	}
-	scheme, login := "", text[:at]
+	scheme := ""
 	if before, after, found := strings.Cut(login, "://"); found {
 		scheme, login = before+"://", after
 	}
@@ -54,5 +54,5 @@ func cutLogin(text string) (rest, name string) {
 	if plain, err := url.PathUnescape(name); err == nil {
 		name = plain
 	}
-	return scheme + text[at+1:], name
+	return scheme + address, name
 }

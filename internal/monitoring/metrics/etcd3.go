@@ -110,8 +110,8 @@ func collectEtcd3(to samples, now State) {
 	to.gauge(quota, float64(now.Quota))
 	to.gauge(serverID, 1, self)
 	to.gauge(serverVersion, 1, now.Version)
-	if i := strings.LastIndexByte(now.ClusterVersion, '.'); i > 0 {
-		to.gauge(clusterVersion, 1, now.ClusterVersion[:i])
+	if series, _, known := strings.CutLast(now.ClusterVersion, "."); known {
+		to.gauge(clusterVersion, 1, series)
 	}
 	to.gauge(goVersion, 1, runtime.Version())
 	var files syscall.Rlimit

@@ -49,8 +49,7 @@ func TestCertificatesAreRenewedInTime(t *testing.T) {
 		})
 		go id.KeepRenewing(ctx)
 		for range 2 * lifetime / time.Second {
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			mu.Lock()
 			for _, p := range []ca.Pair{ca.MemberPair, ca.ServerPair} {
 				if left := time.Until(reported[p]); left < lifetime/2 {
