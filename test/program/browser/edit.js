@@ -59,8 +59,7 @@ journey({}, async (page, url) => {
   assert.equal((await get(url, '/odd/dos')).value, 'a\r\nb\r\nc');
 
   // Who saves and goes on at once leaves no mark behind.
-  let answer;
-  const held = new Promise((resolve) => { answer = resolve; });
+  const { promise: held, resolve: answer } = Promise.withResolvers();
   await page.route('**/v2/keys/odd/dos*', async (route) => {
     if (route.request().method() === 'PUT') await held;
     await route.continue();
@@ -76,7 +75,7 @@ journey({}, async (page, url) => {
   await put(url, '/config/app.yaml', { value: 'a: [1' });
   await page.goto(`${url}/ui/#/config/app.yaml`);
   await page.getByText(/not valid YAML: /).waitFor();
-  await value.fill('a: [1] # fine');
+  await value.fill('a: [\n  1,\n] # fine'); // js-yaml 5 would refuse the bracket's indentation
   await page.locator('pre .comment', { hasText: '# fine' }).waitFor();
   await page.getByText('YAML', { exact: true }).waitFor();
   await saved();

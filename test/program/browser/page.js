@@ -180,9 +180,7 @@ async function holdResponse(page, pattern, start, meanwhile) {
 // intercept runs start(), and returns the page's next request to a URL before it is sent.
 /** @type {(page: Page, pattern: string | RegExp, start: () => unknown) => Promise<import('playwright-core').Route>} */
 async function intercept(page, pattern, start) {
-  /** @type {(route: import('playwright-core').Route) => void} */
-  let arrived = () => {};
-  const held = new Promise((resolve) => { arrived = resolve; });
+  const { promise: held, resolve: arrived } = Promise.withResolvers();
   await page.route(pattern, arrived, { times: 1 });
   await start();
   const late = sleep(patience, null, { ref: false }).then(() => assert.fail(`the page has not asked for ${pattern}`));
@@ -236,7 +234,7 @@ async function get3(url, key, token) {
 /** @param {string} url @param {number} count */
 async function watchers(url, count) {
   let text = '';
-  for (const end = Date.now() + patience; Date.now() < end; await new Promise((resolve) => setTimeout(resolve, 50))) {
+  for (const end = Date.now() + patience; Date.now() < end; await sleep(50)) {
     text = /^pando_watchers .*$/m.exec(await (await fetch(url + '/metrics')).text())?.[0] ?? '';
     if (text === `pando_watchers ${count}`) return;
   }

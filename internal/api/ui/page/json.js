@@ -13,7 +13,7 @@ export function parseFile(bytes) {
     text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
     JSON.parse(text);
   } catch (error) {
-    throw new Error(`This is not JSON in UTF-8 (${error.message}). pando import reads more formats.`);
+    throw new Error(`This is not JSON in UTF-8 (${error.message}). pando import reads more formats.`, { cause: error });
   }
   const tokens = tokensOf(text) ?? [];
   if (!tokens.length) throw new Error('There should be names with values, or a list of keys with values.');

@@ -30,7 +30,7 @@ export function Transfer({ api, kind, name, close, report }) {
       if (isAbort(error)) return report(`Cancelled. ${wereWritten(count)}`);
       setPlan(null); // another attempt needs another preview
       setProgress(0);
-      throw new Error(`Stopped: ${error.message}. ${wereWritten(count, error.unknown)}`);
+      throw new Error(`Stopped: ${error.message}. ${wereWritten(count, error.unknown)}`, { cause: error });
     }
     report(wereWritten(count));
   }
