@@ -31,6 +31,11 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
+      # Lint checks the JavaScript, and a test of `pando undo` runs the web page's code.
+      - if: matrix.target != 'smoke'
+        uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: "26"
       # Ubuntu gives an ordinary user no rights in a user namespace. The suites of the manual and of takeovers need them.
       - if: matrix.target == 'test'
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

@@ -105,6 +105,7 @@ func TestVipManager(t *testing.T) {
 }
 
 func TestNodeEtcd(t *testing.T) {
+	need.Test(t, need.Node())
 	parallel(t)
 	run(t, "", "node", "node/program.js", endpoint(t))
 }

@@ -17,6 +17,7 @@ import (
 	"pando/test/harness/cluster"
 	"pando/test/harness/cluster/sick"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -45,6 +46,7 @@ type caller struct {
 
 // TestOneSickMember lets each client write, read and watch beside each kind of sick member.
 func TestOneSickMember(t *testing.T) {
+	need.Test(t, need.Node())
 	t.Parallel()
 	for _, scheme := range []string{"http", "https"} {
 		t.Run(scheme, func(t *testing.T) {

@@ -112,7 +112,7 @@ console.log(JSON.stringify(JSON.parse(process.argv[1])
   .map((p) => ({ Changes: p.steps, LeftAlone: p.kept, SharedSince: p.sharedSince }))));`
 
 func TestPlanOfThePage(t *testing.T) {
-	need.Test(t, need.Program("node"))
+	need.Test(t, need.Node())
 	var pairs [][2]state
 	for _, c := range plans {
 		pairs = append(pairs, [2]state{stateOf(c.then), stateOf(c.now)})

@@ -3,7 +3,7 @@
 # Installs the programs that the tests need, with those of test/clients/install.sh. With the word ci, it installs only what
 # .ci/run needs. Idempotent, and quick when nothing is missing.
 #
-# Exit codes: 0 all is there; 2 something is missing and was not installed (see packages.sh); else it failed.
+# Exit codes: 0 all is there; 2 something is missing and was not installed (see packages.sh and node.sh); else it failed.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 tier=${1:-all}
@@ -39,7 +39,7 @@ if [ "$tier" != ci ]; then
 	has promtool || packages+=(prometheus)
 fi
 
-sh "$here/../../clients/install.sh" "${packages[@]}" # which brings npm, too
+sh "$here/../../clients/install.sh" "${packages[@]}" # also checks Node.js
 for dir in "$here/../../program/browser" "$here/../jslint"; do
 	[ "$dir/node_modules/.package-lock.json" -nt "$dir/package-lock.json" ] || (cd "$dir" && npm ci --no-audit --no-fund)
 done

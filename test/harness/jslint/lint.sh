@@ -1,6 +1,6 @@
 #!/bin/bash
 # Checks all JavaScript of the repository: ESLint, and TypeScript on the JSDoc comments. A new file
-# needs no entry anywhere. Without npm it says SKIP and succeeds, except on CI.
+# needs no entry anywhere. Without Node.js it says SKIP and succeeds, except on CI.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 tools=test/harness/jslint
@@ -13,7 +13,7 @@ skip() {
 	exit 0
 }
 
-command -v npm >/dev/null || skip "needs npm (apt-get install nodejs npm)"
+lack=$(test/harness/install/node.sh 2>&1) || skip "$lack"
 # The scripts of the browser tests are checked against Playwright's types.
 for dir in "$tools" test/program/browser; do
 	[ "$dir/node_modules/.package-lock.json" -nt "$dir/package-lock.json" ] && continue

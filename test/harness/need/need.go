@@ -49,7 +49,7 @@ func Root() Lack {
 var packages = map[string]string{
 	"etcd": "etcd-server", "etcdctl": "etcd-client", "discovery.etcd.io": "etcd-discovery", "systemd-analyze": "systemd",
 	"ctr": "containerd", "bridge": "containernetworking-plugins", "promtool": "prometheus",
-	"ip": "iproute2", "node": "nodejs", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
+	"ip": "iproute2", "mkfs.ext4": "e2fsprogs", "mkfs.xfs": "xfsprogs", "mkfs.btrfs": "btrfs-progs",
 	"nft": "nftables", "systemd-nspawn": "systemd-container", "pgrep": "procps",
 	"vde_switch": "vde-switch", "wirefilter": "vde-wirefilter", "qemu-aarch64": "qemu-user",
 }
@@ -80,9 +80,12 @@ func Kubernetes(names ...string) Lack {
 	return Lack("needs " + strings.Join(names, ", ") + " in PATH (make test-all takes them from conda-forge if there is micromamba)")
 }
 
+// installDir is test/harness/install, as a word for the shell.
+const installDir = `"$(dirname "$(go env GOMOD)")/test/harness/install"`
+
 // installedBy asks a script in test/harness/install where it puts its programs.
 func installedBy(script string, args ...string) (string, error) {
-	const where = `"$(dirname "$(go env GOMOD)")/test/harness/install/$0" --where "$@"`
+	const where = installDir + `/"$0" --where "$@"`
 	out, err := exec.Command("sh", append([]string{"-c", where, script}, args...)...).Output()
 	return strings.TrimSpace(string(out)), err
 }

@@ -22,7 +22,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	lacks := need.Program("node")
+	lacks := need.Node()
 	if lacks == "" && need.Program("chromium") != "" {
 		lacks = need.Program("chromium-headless-shell")
 	}

@@ -1,5 +1,6 @@
 // Package browser uses the page below /ui/ as people do, in a real browser: each test starts servers, and one of the journeys in
-// this folder goes through the page. It needs Debian's chromium-headless-shell and nodejs, and npm's playwright-core (test/harness/install/install.sh).
+// this folder goes through the page. It needs Node.js 26, Debian's chromium-headless-shell and npm's
+// playwright-core; test/harness/install/install.sh installs the last two.
 // PANDO_TEST_PICTURES=DIR keeps the pictures that the manual shows (make pictures).
 //
 // PANDO_TEST_PAGE_DELAY is a number of milliseconds, such as 300. The tests then delay the requests and
