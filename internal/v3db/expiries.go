@@ -28,6 +28,7 @@ const (
 // memory returns the bytes of that work, as of a moment ago.
 func (e *sharedExpiries) memory() int64 {
 	if !e.sharing.Any() {
+		e.work.Store(0)
 		return 0
 	}
 	if e.mu.TryLock() {

@@ -191,3 +191,18 @@ func TestNearQuotaWarnsOfEachWaitForRoom(t *testing.T) {
 		})
 	}
 }
+
+// The apply goroutine recounts after each batch, so a visit of a large share would delay all writes.
+func TestARecountVisitsNoSharedKeys(t *testing.T) {
+	d := newTight(t, 5<<20, 1<<30)
+	must.Return(t)(d.Share(d.Applied()+1, 1, share.Begins("/s", "")))
+	mustApply(t, d.Database, putting("/s/"+strings.Repeat("n", 100_000), ""))
+	d.space.expiries.due = time.Time{}
+	d.space.account.Recount()
+	if !d.space.expiries.due.IsZero() {
+		t.Error("Recount has visited the keys")
+	}
+	if all, _ := d.space.Memory(); d.space.expiries.due.IsZero() || all != d.space.LastMemory() {
+		t.Errorf("Memory has not visited the keys, or has counted %d bytes and not %d", all, d.space.LastMemory())
+	}
+}

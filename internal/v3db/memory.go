@@ -146,7 +146,15 @@ func recordMemory(change []byte) int64 {
 
 // Memory implements quota.V3. It counts the keys, their revisions and the leases, and in advance the
 // work of those expiries that delete many keys at once.
-func (p *Space) Memory() (all, history int64) {
+func (p *Space) Memory() (all, history int64) { return p.memory(p.expiries.memory) }
+
+// LastMemory implements quota.V3. The work of expiries is as Memory has last counted it.
+func (p *Space) LastMemory() int64 {
+	all, _ := p.memory(p.expiries.work.Load)
+	return all
+}
+
+func (p *Space) memory(expiryWork func() int64) (all, history int64) {
 	index := p.index.Load()
 	keys, history := index.keys.Load(), index.history.Load()
 	ends := p.leases.endWork.Load()
@@ -155,7 +163,7 @@ func (p *Space) Memory() (all, history int64) {
 	}
 	// The room for work is never less than this. So a member with few keys need not visit them.
 	if spare := p.account.LeastForWork(); workPerKeyByte*keys > spare {
-		ends += max(0, p.expiries.memory()-spare)
+		ends += max(0, expiryWork()-spare)
 	}
 	return keys + history + p.leases.memory() + ends, history
 }

@@ -32,6 +32,8 @@ type Account struct {
 type V3 interface {
 	// Memory returns the bytes that the half takes, and how many of them a compaction would free.
 	Memory() (all, history int64)
+	// LastMemory is Memory's first result, but visits no keys, and so may be a moment old.
+	LastMemory() int64
 	// MakeRoom compacts the history for as long as short returns true, if it may.
 	MakeRoom(short func() bool)
 }
@@ -39,6 +41,7 @@ type V3 interface {
 type noV3 struct{}
 
 func (noV3) Memory() (all, history int64) { return 0, 0 }
+func (noV3) LastMemory() int64            { return 0 }
 func (noV3) MakeRoom(func() bool)         {}
 
 // NewAccount returns the account of a machine or container with so many bytes, or 0 if that is unknown.
@@ -82,10 +85,7 @@ func (a *Account) Usage() (used, bound int64) {
 }
 
 // Recount updates the count that ForHistory uses. The apply goroutine calls it after each batch.
-func (a *Account) Recount() {
-	v3, _ := a.v3.Memory()
-	a.keys.Store(Used(a.v2.View()) + v3)
-}
+func (a *Account) Recount() { a.keys.Store(Used(a.v2.View()) + a.v3.LastMemory()) }
 
 // ForHistory returns what the keys leave of the usual bound of a history, such as v2's past events.
 // That is the whole bound while the keys take up to three eighths of the memory. It then falls evenly,

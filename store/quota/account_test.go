@@ -17,6 +17,8 @@ type countedV3 struct{ keys, history int64 }
 
 func (v *countedV3) Memory() (all, history int64) { return v.keys + v.history, v.history }
 
+func (v *countedV3) LastMemory() int64 { return v.keys + v.history }
+
 func (v *countedV3) MakeRoom(short func() bool) {
 	v.history = 0
 	short()
