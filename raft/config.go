@@ -66,8 +66,8 @@ type Config struct {
 	// logged or applied meanwhile.
 	Replacing func(applied, term uint64)
 
-	// ForHistory is optional. It lowers the usual bound, in bytes, of the log that is kept for a member
-	// that takes a snapshot, while the state needs that memory. It must not wait.
+	// ForHistory is optional. It lowers the usual bounds, in bytes, of the log that is kept for members
+	// that lag, while the state needs that memory. It must not wait.
 	ForHistory func(usual int64) int64
 
 	// Hidden is optional, and reports whether a disk with other data was mounted over the member's

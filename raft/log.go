@@ -115,14 +115,17 @@ func dataBytes(ents []*raftpb.Entry) (n int) {
 	return n
 }
 
-// pinLimit is how many bytes of entries may stay for a member that takes a snapshot. Half of the usual
-// bound always remains, so that the member can catch up beside a steady writer.
-func (s *logStorage) pinLimit() int {
+// besideState is what the state leaves of a bound in bytes. Half of the usual bound always remains,
+// so that a member can catch up beside a steady writer.
+func (s *logStorage) besideState(usual int) int {
 	if s.forHistory == nil {
-		return s.keepPinned
+		return usual
 	}
-	return max(s.keepPinned/2, int(s.forHistory(int64(s.keepPinned))))
+	return max(usual/2, int(s.forHistory(int64(usual))))
 }
+
+// pinLimit is how many bytes of entries may stay for a member that takes a snapshot.
+func (s *logStorage) pinLimit() int { return s.besideState(s.keepPinned) }
 
 // compact removes applied entries beyond the bounds. It does so rarely and many at a time, because
 // each removal copies the rest. A follower that needs more gets a snapshot.
@@ -135,7 +138,8 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 		return false, err
 	}
 	held := applied - first + 1
-	tooLarge := s.bytes >= s.keepBytes/4*5
+	keepBytes := s.besideState(s.keepBytes)
+	tooLarge := s.bytes >= keepBytes/4*5
 	if held < 2*s.keepEntries && !tooLarge {
 		return false, nil
 	}
@@ -150,7 +154,7 @@ func (s *logStorage) compact(applied uint64) (lost bool, err error) {
 		to = applied - s.keepEntries
 	}
 	if tooLarge {
-		to = max(to, s.boundBySize(applied, s.keepBytes))
+		to = max(to, s.boundBySize(applied, keepBytes))
 	}
 	if s.pinned > 0 {
 		to = min(to, s.pinned)

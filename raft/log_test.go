@@ -101,6 +101,22 @@ func TestEntriesBeforeThePinLeaveItsRoomFree(t *testing.T) {
 	}
 }
 
+func TestLogInMemoryGivesWayToTheState(t *testing.T) {
+	const size, usual = 1 << 20, 16
+	s := newLogStorage(Config{logMemory: 2 * usual * size, ForHistory: func(int64) int64 { return 0 }})
+	for i := uint64(1); i <= 2*usual; i++ {
+		if err := s.append(entries(i, 1, size)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.compact(i); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if held := s.bytes / size; held < usual/2-1 || held > usual/2/4*5 {
+		t.Errorf("%d MiB are held, want about half of %d", held, usual)
+	}
+}
+
 func TestOnlyMemberKeepsLittleOnceJoinersNeedASnapshot(t *testing.T) {
 	const size, applied, unapplied = 1 << 10, 1000, 600
 	s := newLogStorage(Config{})
