@@ -125,6 +125,19 @@ func middle(first, latest int64) int64 { return latest - (latest-first)/2 }
 // compacting reports whether a compaction is still removing records.
 func (p *Space) compacting() bool { return p.keys().FirstRev() > p.index.Load().finished.Load() }
 
+// awaitQueuedCompaction delays a deletion from the log while this member is short of memory, and its
+// latest compaction has not begun. The proposer has waited only for its own compaction, and a member
+// that is short of memory compacts slowly.
+func (p *Space) awaitQueuedCompaction(stop <-chan struct{}) {
+	end := time.Now().Add(p.patience)
+	for p.keys().FirstRev() > p.index.Load().begun.Load() && p.account.Overdrawn() {
+		if wait.Closed(stop) || time.Now().After(end) {
+			return
+		}
+		time.Sleep(roomLook)
+	}
+}
+
 // MakeRoom compacts the older half of the history and then the rest, until short returns false. It
 // gives up after the time that a request may take. It does nothing unless DropHistory runs.
 func (p *Space) MakeRoom(short func() bool) {

@@ -206,3 +206,57 @@ func TestARecountVisitsNoSharedKeys(t *testing.T) {
 		t.Errorf("Memory has not visited the keys, or has counted %d bytes and not %d", all, d.space.LastMemory())
 	}
 }
+
+func TestDeletionsDoNotOutrunTheCompactions(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys  int
+		waits bool
+	}{
+		"the keys take three quarters of their half": {keys: 2000},
+		"the keys fill their half":                   {keys: 2650, waits: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newTight(t, 1<<20, 0)
+			var puts []*pb.InternalRaftRequest
+			for n := range c.keys {
+				puts = append(puts, putting(fmt.Sprintf("%05d", n), ""))
+			}
+			mustApply(t, d.Database, inOneTxn(puts...))
+			for n := 0; n < 1000; n += 100 {
+				r := deleting(fmt.Sprintf("%05d", n), fmt.Sprintf("%05d", n+100))
+				must.Succeed(t, d.space.checkWork(d.costOf(r, meter{})))
+				mustApply(t, d.Database, r)
+			}
+			if waited := len(d.compactions) > 0; waited != c.waits {
+				t.Errorf("compactions at %v, want some: %t", d.compactions, c.waits)
+			}
+		})
+	}
+}
+
+func TestOnlyAFullMemberAwaitsAQueuedCompaction(t *testing.T) {
+	for keys, waits := range map[int]bool{1500: false, 2650: true} {
+		d := newTight(t, 1<<20, 0)
+		var puts []*pb.InternalRaftRequest
+		for n := range keys {
+			puts = append(puts, putting(fmt.Sprintf("%05d", n), ""))
+		}
+		mustApply(t, d.Database, inOneTxn(puts...))
+		d.space.compactor.Load().compact(d.kv.Rev())
+		d.space.MakeRoom(func() bool { return d.space.compacting() })
+		mustApply(t, d.Database, deleting("00000", "00500"))
+
+		d.space.patience = 300 * time.Millisecond
+		d.space.index.Load().begun.Store(0) // as if the compaction still waited for an earlier one
+		began := time.Now()
+		mustApply(t, d.Database, deleting("00500", "00510"))
+		if waits && time.Since(began) < d.space.patience {
+			t.Error("the deletion has not waited")
+		}
+		d.space.patience = time.Hour // the test hangs if a later deletion waits
+		if waits {
+			d.space.index.Load().begun.Store(d.kv.FirstRev())
+		}
+		mustApply(t, d.Database, deleting("00510", "00520"))
+	}
+}

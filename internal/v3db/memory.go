@@ -41,6 +41,7 @@ type indexMemory struct {
 	keys     atomic.Int64 // the names of the keys that exist, each with its latest revision
 	history  atomic.Int64 // everything else, which a compaction frees
 	puts     atomic.Int64 // how many have been carried out
+	begun    atomic.Int64 // the revision of the last compaction that has freed its part of the index
 	finished atomic.Int64 // the revision of the last compaction that has passed all its records
 
 	// deleted has the revision of each deletion that is still its key's last change, by the hash of
@@ -53,6 +54,7 @@ var nameSeed = maphash.MakeSeed()
 
 func newIndexMemory(compacted int64) *indexMemory {
 	m := &indexMemory{deleted: map[uint64]int64{}}
+	m.begun.Store(compacted)
 	m.finished.Store(compacted)
 	return m
 }
@@ -167,3 +169,6 @@ func (p *Space) memory(expiryWork func() int64) (all, history int64) {
 	}
 	return keys + history + p.leases.memory() + ends, history
 }
+
+// AwaitCollection comes before work on so many bytes of either API: see quota.Account.
+func (d *Database) AwaitCollection(bytes int) { d.space.account.AwaitCollection(bytes) }

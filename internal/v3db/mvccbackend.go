@@ -16,6 +16,7 @@ import (
 
 	"pando/internal/v3db/dbfile"
 	"pando/internal/v3db/keycount"
+	"pando/store/quota"
 )
 
 // compactionPace halves both etcd's steps and its pauses, because a write may wait for a whole step.
@@ -28,7 +29,10 @@ var compactionPace = mvcc.StoreConfig{
 // openKeys has mvcc read the keys of a file. If it had another file before, its watches go on.
 func (d *Database) openKeys(b backend.Backend) error {
 	memory := newIndexMemory(finishedCompaction(b))
-	tx := &mvccTx{BatchTx: b.BatchTx(), file: b, latest: &d.revision, counts: d.counts, memory: memory, check: d.checkRevisions}
+	tx := &mvccTx{
+		BatchTx: b.BatchTx(), file: b, latest: &d.revision, counts: d.counts,
+		memory: memory, account: d.space.account, check: d.checkRevisions,
+	}
 	file := mvccBackend{b, tx, &scanTx{ReadTx: b.ReadTx(), d: d, memory: memory, allLag: d.kv != nil}}
 	d.counts.Suspend()
 	if d.kv == nil {
@@ -71,7 +75,7 @@ func (d *Database) explainDamage(e zapcore.Entry) error {
 //
 // It reports each creation and deletion of a key to the index that counts keys.
 //
-// It counts the memory of mvcc's index.
+// It counts the memory of mvcc's index, and lets the garbage collector keep up with many changes.
 //
 // It withholds history that is too large for the watchers that catch up.
 type mvccBackend struct {
@@ -93,6 +97,7 @@ type mvccTx struct {
 	latest     *atomic.Int64
 	counts     *keycount.Index
 	memory     *indexMemory
+	account    *quota.Account
 	check      func(backend.Bucket, [][]byte)
 	writing    int64                  // the revision that Unlock publishes, or 0
 	compacting int64                  // the revision of the last compaction that began
@@ -110,6 +115,7 @@ func (t *mvccTx) UnsafeSeqPut(bucket backend.Bucket, key, value []byte) {
 			t.counts.Change(t.writing, name, 1)
 		}
 		t.memory.wrote(key, name, created)
+		t.account.AwaitCollection(len(value) + KeyOverhead)
 	}
 	t.BatchTx.UnsafeSeqPut(bucket, key, value)
 }
@@ -131,6 +137,7 @@ func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64
 		t.preload(key, end, limit)
 		if revision := int64(binary.BigEndian.Uint64(end)) - 1; revision != t.compacting {
 			t.compacting, t.spared = revision, nil
+			t.memory.begun.Store(revision)
 		}
 	}
 	keys, values = t.BatchTx.UnsafeRange(bucket, key, end, limit)

@@ -107,8 +107,11 @@ func (p *Space) take(need cost) lack {
 }
 
 // checkWork refuses a request that this member could not carry out beside the keys and the work of
-// other requests.
+// other requests. It also keeps deletions from outrunning the compactions.
 func (p *Space) checkWork(need cost) error {
+	if need.work > 0 && p.account.Overdrawn() {
+		p.MakeRoom(p.account.Overdrawn)
+	}
 	const smallWork = 256 << 10 // is not even refused while a large request takes all the room
 	if need.work <= smallWork {
 		return nil

@@ -2,7 +2,6 @@ package quota
 
 import (
 	"cmp"
-	"sync"
 	"sync/atomic"
 
 	"pando/internal/host"
@@ -24,8 +23,7 @@ type Account struct {
 	v3     V3
 	keys   atomic.Int64 // the bytes of both APIs at the last Recount
 
-	collecting  sync.Mutex // see AwaitCollection
-	uncollected int        // the bytes of its callers since the last collection; guarded by collecting
+	garbage garbage
 }
 
 // V3 is the v3 half of the state.
@@ -73,9 +71,20 @@ func (a *Account) LeastForWork() int64 { return a.memory / 16 }
 // assumes that the history is gone.
 func (a *Account) RoomForWork() (now, withoutHistory int64) {
 	v3, history := a.v3.Memory()
-	left := a.memory/8*5 - Used(a.v2.View()) - v3
+	left := a.left(v3)
 	return max(a.LeastForWork(), left), max(a.LeastForWork(), left+history)
 }
+
+// Overdrawn reports whether the history takes the room that its own compaction needs. Deletions can
+// do that: a full member accepts them, and each takes memory until it is compacted.
+func (a *Account) Overdrawn() bool {
+	v3, history := a.v3.Memory()
+	compaction := (v3 - history) / 4 // it notes each key that stays, in at most a quarter of the key's memory
+	return min(compaction-a.left(v3), history) > a.memory/64
+}
+
+// left is what v2's keys and so many bytes of v3 leave of the account.
+func (a *Account) left(v3 int64) int64 { return a.memory/8*5 - Used(a.v2.View()) - v3 }
 
 // Usage returns the bytes of both APIs, and the sum at which v3's puts are refused.
 func (a *Account) Usage() (used, bound int64) {

@@ -3,40 +3,54 @@ package quota
 import (
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
+	"sync/atomic"
 
 	"pando/internal/host"
 )
 
-// collectEvery is how many bytes of work share one collection. In a very small container the live data
-// alone can exceed the limit, and a collection for each write would take most of the CPU time.
-const collectEvery = 512 << 10
+const (
+	// checkEvery is how many bytes of work lie between two looks at the process's memory.
+	checkEvery = 256 << 10
+	// leastGrowth is how much the process grows between two forced collections. In a very small
+	// container, the live data alone can exceed the limit.
+	leastGrowth = 4 << 20
+)
+
+// garbage is the state of AwaitCollection.
+type garbage struct {
+	work atomic.Int64 // the bytes of the callers since the last look
+
+	mu    sync.Mutex // held during a look and its collection
+	floor int64      // the least memory that the process has held since the last forced collection
+}
 
 // AwaitCollection collects the garbage if the process is about to outgrow its machine, and otherwise
 // returns at once. Work that copies so many bytes several times calls it first.
 //
 // Go slows such work down to stay below its memory limit, but gives up when collecting takes half of
-// the CPU time. Beside many small keys, a few writers of large values get there.
+// the CPU time. Beside many small keys, large values or deletions get there.
 func (a *Account) AwaitCollection(bytes int) {
-	if !a.outgrown() {
+	g := &a.garbage
+	if g.work.Add(int64(bytes)) < checkEvery {
 		return
 	}
-	a.collecting.Lock()
-	defer a.collecting.Unlock()
-	a.uncollected += bytes
-	if a.uncollected < collectEvery {
-		return
-	}
-	a.uncollected = 0
-	if a.outgrown() { // an earlier caller may have collected meanwhile
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	defer g.work.Store(0) // until then, all other callers wait too
+	held := heldMemory()
+	g.floor = min(g.floor, held)
+	// A limit far below the machine's memory is only the operator's wish, and is not worth a wait.
+	limit := max(int64(host.ProcessMemoryLimit()), a.memory/8*7)
+	if held > max(limit, g.floor+leastGrowth) {
 		debug.FreeOSMemory()
+		g.floor = heldMemory()
 	}
 }
 
-// outgrown reports whether the process exceeds its memory limit. A limit far below the machine's memory
-// is only the operator's wish, and is not worth a wait.
-func (a *Account) outgrown() bool {
+// heldMemory is what Go compares with its memory limit.
+func heldMemory() int64 {
 	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(s)
-	held := int64(s[0].Value.Uint64() - s[1].Value.Uint64())
-	return held > max(int64(host.ProcessMemoryLimit()), a.memory/8*7)
+	return int64(s[0].Value.Uint64() - s[1].Value.Uint64())
 }

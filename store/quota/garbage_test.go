@@ -19,31 +19,40 @@ func TestOnlyAProcessThatOutgrowsItsMachineCollects(t *testing.T) {
 		{"above both", tiny, tiny, true},
 	} {
 		a := &Account{memory: c.machine}
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
+		ballast := make([]byte, leastGrowth)
+		before := forcedCollections()
 		usual := debug.SetMemoryLimit(c.limit)
-		a.AwaitCollection(collectEvery)
+		a.AwaitCollection(checkEvery)
 		debug.SetMemoryLimit(usual)
-		runtime.ReadMemStats(&after)
-		if got := after.NumForcedGC > before.NumForcedGC; got != c.want {
+		runtime.KeepAlive(ballast)
+		if got := forcedCollections() > before; got != c.want {
 			t.Errorf("%s: collected: %t, want %t", c.name, got, c.want)
 		}
 	}
 }
 
 // No collection brings this process below its limit, as in a full container of 64 MiB.
-func TestWritesOfMediumSizeShareACollection(t *testing.T) {
-	const writes, perCollection = 16, 8
+func TestAProcessAboveItsLimitCollectsOnlyWhenItHasGrown(t *testing.T) {
 	a := &Account{memory: mib}
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	usual := debug.SetMemoryLimit(mib)
-	for range writes {
-		a.AwaitCollection(collectEvery / perCollection)
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(mib))
+	a.AwaitCollection(checkEvery)
+	first := forcedCollections()
+	for range 16 {
+		a.AwaitCollection(checkEvery)
 	}
-	debug.SetMemoryLimit(usual)
-	runtime.ReadMemStats(&after)
-	if got := after.NumForcedGC - before.NumForcedGC; got != writes/perCollection {
-		t.Errorf("%d writes have caused %d collections, want %d", writes, got, writes/perCollection)
+	if got := forcedCollections() - first; got != 0 {
+		t.Errorf("%d collections without any growth", got)
 	}
+	grown := make([]byte, 2*leastGrowth)
+	a.AwaitCollection(checkEvery)
+	runtime.KeepAlive(grown)
+	if got := forcedCollections() - first; got != 1 {
+		t.Errorf("%d collections after the process has grown, want 1", got)
+	}
+}
+
+func forcedCollections() uint32 {
+	var s runtime.MemStats
+	runtime.ReadMemStats(&s)
+	return s.NumForcedGC
 }

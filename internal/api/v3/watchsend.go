@@ -110,6 +110,7 @@ func (w *watches) tellResponse(u update) error {
 
 // sendEvents sends a response whose events are paid for.
 func (w *watches) sendEvents(watch *watcher, r *pb.WatchResponse) error {
+	w.s.db.AwaitCollection(int(v3db.EventBytes(r.Events)))
 	if watch.fragments {
 		return w.sendFragments(r)
 	}

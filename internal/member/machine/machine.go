@@ -118,6 +118,7 @@ func (m *Machine) apply(index, term uint64, data []byte, wanted bool) (id uint64
 	if err != nil {
 		return 0, nil, err
 	}
+	m.v3.AwaitCollection(len(data))
 	if wanted || e.Kind != V2 || m.share.Active() { // only store.Replay can use the entry's own memory
 		e.detach()
 	}

@@ -10,8 +10,8 @@
 //   - A member that is killed starts again, and catches up.
 //   - Each watcher has got its events in order.
 //
-// The first round fills the memory, so that the other rounds meet a full cluster. A second test has the
-// mix that leaves the least memory free.
+// The first round fills the memory, so that the other rounds meet a full cluster. Two more tests have the
+// mixes that leave the least memory free.
 //
 // PANDO_TEST_SEED selects the rounds. PANDO_TEST_MEMORY_MIB is each member's memory, 128 by default.
 // PANDO_TEST_MEMORY_TIME, a Go duration, adds rounds until that time is over. The test needs root.

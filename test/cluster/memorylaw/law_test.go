@@ -195,3 +195,16 @@ func TestLargeValuesBesideAFullAccount(t *testing.T) {
 		return nil
 	}})
 }
+
+// Each deleted key takes more memory until it is compacted, and the compaction of short keys takes long.
+func TestDeletingAllKeysOfAFullAccount(t *testing.T) {
+	need.Full(t)
+	l := newLaw(t, 256<<20)
+	a := l.newActor(t.Context())
+	a.dir, a.padding, a.value, a.perRequest = "/v3", "", "", 128
+	t.Log(fillV3.do(a))
+	a.dir, a.value = "/v2", strings.Repeat("v", 1000)
+	t.Log(a.repeat(func(keys []string) error { return a.putV2(keys, 0) }))
+	must.Succeed(t, a.run("rm", "--v3", "-r", "/v3"))
+	l.checkAlive()
+}
