@@ -130,7 +130,7 @@ func (p *Space) compacting() bool { return p.keys().FirstRev() > p.index.Load().
 // that is short of memory compacts slowly.
 func (p *Space) awaitQueuedCompaction(stop <-chan struct{}) {
 	end := time.Now().Add(p.patience)
-	for p.keys().FirstRev() > p.index.Load().begun.Load() && p.account.Overdrawn() {
+	for p.account.Overdrawn(p.lastMemory()) && p.keys().FirstRev() > p.index.Load().begun.Load() {
 		if wait.Closed(stop) || time.Now().After(end) {
 			return
 		}

@@ -52,6 +52,12 @@ func (d *tight) write(r *pb.InternalRaftRequest) (accepted bool) {
 	return true
 }
 
+// compactAll compacts the whole history, and waits for the end of that compaction.
+func (d *tight) compactAll() {
+	d.space.compactor.Load().compact(d.kv.Rev())
+	d.space.MakeRoom(d.space.compacting)
+}
+
 var longName, longValue = strings.Repeat("n", 20_000), strings.Repeat("v", 50_000)
 
 // eachBound runs a test with a small memory, and with a small quota. About twenty keys of put fit.
@@ -207,6 +213,19 @@ func TestARecountVisitsNoSharedKeys(t *testing.T) {
 	}
 }
 
+func TestADeletionBehindAQueuedCompactionVisitsNoSharedKeys(t *testing.T) {
+	d := newTight(t, 5<<20, 1<<30)
+	must.Return(t)(d.Share(d.Applied()+1, 1, share.Begins("/s", "")))
+	mustApply(t, d.Database, putting("/s/"+strings.Repeat("n", 100_000), ""))
+	d.compactAll()
+	d.space.index.Load().begun.Store(0) // as if the compaction still waited for an earlier one
+	d.space.expiries.due = time.Time{}
+	mustApply(t, d.Database, inOneTxn(deleting("a", ""), deleting("b", "")))
+	if !d.space.expiries.due.IsZero() {
+		t.Error("the apply goroutine has visited the keys")
+	}
+}
+
 func TestDeletionsDoNotOutrunTheCompactions(t *testing.T) {
 	for name, c := range map[string]struct {
 		keys  int
@@ -242,8 +261,10 @@ func TestOnlyAFullMemberAwaitsAQueuedCompaction(t *testing.T) {
 			puts = append(puts, putting(fmt.Sprintf("%05d", n), ""))
 		}
 		mustApply(t, d.Database, inOneTxn(puts...))
-		d.space.compactor.Load().compact(d.kv.Rev())
-		d.space.MakeRoom(func() bool { return d.space.compacting() })
+		d.compactAll()
+		if begun := d.space.index.Load().begun.Load(); begun != d.kv.FirstRev() {
+			t.Fatalf("the compaction at %d counts as the last that has begun, want %d", begun, d.kv.FirstRev())
+		}
 		mustApply(t, d.Database, deleting("00000", "00500"))
 
 		d.space.patience = 300 * time.Millisecond

@@ -150,11 +150,15 @@ func recordMemory(change []byte) int64 {
 // work of those expiries that delete many keys at once.
 func (p *Space) Memory() (all, history int64) { return p.memory(p.expiries.memory) }
 
-// LastMemory implements quota.V3. The work of expiries is as Memory has last counted it.
+// LastMemory implements quota.V3.
 func (p *Space) LastMemory() int64 {
-	all, _ := p.memory(p.expiries.work.Load)
+	all, _ := p.lastMemory()
 	return all
 }
+
+// lastMemory is Memory for the apply goroutine. It visits no keys: the work of expiries is as Memory
+// has last counted it.
+func (p *Space) lastMemory() (all, history int64) { return p.memory(p.expiries.work.Load) }
 
 func (p *Space) memory(expiryWork func() int64) (all, history int64) {
 	index := p.index.Load()

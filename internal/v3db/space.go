@@ -109,8 +109,9 @@ func (p *Space) take(need cost) lack {
 // checkWork refuses a request that this member could not carry out beside the keys and the work of
 // other requests. It also keeps deletions from outrunning the compactions.
 func (p *Space) checkWork(need cost) error {
-	if need.work > 0 && p.account.Overdrawn() {
-		p.MakeRoom(p.account.Overdrawn)
+	overdrawn := func() bool { return p.account.Overdrawn(p.Memory()) }
+	if need.work > 0 && overdrawn() {
+		p.MakeRoom(overdrawn)
 	}
 	const smallWork = 256 << 10 // is not even refused while a large request takes all the room
 	if need.work <= smallWork {

@@ -77,8 +77,8 @@ func (a *Account) RoomForWork() (now, withoutHistory int64) {
 
 // Overdrawn reports whether the history takes the room that its own compaction needs. Deletions can
 // do that: a full member accepts them, and each takes memory until it is compacted.
-func (a *Account) Overdrawn() bool {
-	v3, history := a.v3.Memory()
+// The arguments are the results of V3.Memory.
+func (a *Account) Overdrawn(v3, history int64) bool {
 	compaction := (v3 - history) / 4 // it notes each key that stays, in at most a quarter of the key's memory
 	return min(compaction-a.left(v3), history) > a.memory/64
 }
