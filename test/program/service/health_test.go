@@ -38,7 +38,7 @@ func TestHealth(t *testing.T) {
 	if out, status := health(t, at(m.Endpoint)...); status != 1 || !strings.Contains(out, "connection refused") {
 		t.Errorf("without a server: %d, %s", status, out)
 	}
-	if _, status := health(t, "--no-such-flag"); status != 2 {
+	if _, status := health(t, "--no-such-flag"); status != 1 { // Docker reserves 2
 		t.Errorf("with a wrong flag: %d", status)
 	}
 }
