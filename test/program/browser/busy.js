@@ -4,6 +4,21 @@ const assert = require('node:assert/strict');
 const { hold, journey, leave, put, put3, until } = require('./page.js');
 const { userOf } = require('./past.js');
 
+// pass lets seconds go by on the page's clock. Each look at the member ends before the next second, or
+// the page would take the member for lost.
+/** @param {import('playwright-core').Page} page @param {number} seconds */
+async function pass(page, seconds) {
+  /** @type {Promise<unknown>[]} */
+  const looks = [];
+  page.on('request', (request) => {
+    if (request.url().includes('/ui/')) looks.push(request.response().then((response) => response?.finished()));
+  });
+  for (let second = 0; second < seconds; second++) {
+    await page.clock.runFor(1000);
+    await Promise.all(looks);
+  }
+}
+
 journey({}, async (page, url, api) => {
   const { go, value, listed, sees } = userOf(page, url);
   const [key, dir] = api === 'v3' ? ['v3=/d/k', 'v3=/d/*'] : ['/d/k', '/d'];
@@ -32,7 +47,7 @@ journey({}, async (page, url, api) => {
     await sees(/^live$/);
     let asked = 0;
     page.on('request', (request) => { asked += Number(reads.test(request.url())); });
-    await Promise.all([page.waitForResponse(/holder\.txt/), page.clock.runFor(20000)]);
+    await Promise.all([page.waitForResponse(/holder\.txt/), pass(page, 20)]);
     assert.equal(asked, 0);
   }
 });
