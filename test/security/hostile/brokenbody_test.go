@@ -57,7 +57,8 @@ func TestABodyThatBreaksOffWritesNothing(t *testing.T) {
 		port, member *rig
 		trust        *tls.Config
 	}{{"plain", g, g, nil}, {"TLS", secure, secure, trust}, {"proxy", proxy, g, nil}} {
-		sockets, index := way.port.sockets(), way.member.index(way.trust)
+		index := way.member.index(way.trust)
+		sockets := way.port.sockets() // with the connection of that request, which stays open
 		for _, line := range []string{"PUT /v2/keys/broken", "PUT /v2/keys/broken?value=x", "POST /v2/keys/broken"} {
 			for _, kind := range []string{"", form, "Content-Type: application/json\r\n", "Content-Type: multipart/form-data; boundary=b\r\n"} {
 				for _, rest := range []string{
