@@ -46,13 +46,18 @@ func TestStreamsThatWaitForAWideRevisionHoldNoEvents(t *testing.T) {
 	must.Succeed(t, err)
 	c.fill(load{nameBytes: 12, lease: granted.ID})
 	keys := int(c.count())
+	latest, err := c.client.Get(server.Context(t), "/none")
+	must.Succeed(t, err)
+	// A busy machine can stall the client until it is disconnected. Without a revision, etcd's client
+	// would then begin again with the last put.
+	fromNext := clientv3.WithRev(latest.Header.Revision + 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	var all sync.WaitGroup
 	defer all.Wait()
 	defer cancel()
 	for n := range streams {
 		ownStream := metadata.AppendToOutgoingContext(ctx, "stream", fmt.Sprint(n))
-		events := c.client.Watch(ownStream, "/d/", clientv3.WithPrefix(), clientv3.WithPrevKV(), clientCreated)
+		events := c.client.Watch(ownStream, "/d/", clientv3.WithPrefix(), clientv3.WithPrevKV(), fromNext, clientCreated)
 		<-events
 		all.Go(func() {
 			if r := <-events; len(r.Events) != keys {
