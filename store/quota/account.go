@@ -23,6 +23,8 @@ type Account struct {
 	v3     V3
 	keys   atomic.Int64 // the bytes of both APIs at the last Recount
 
+	mostV2 int64 // see NeedsSnapshot
+
 	garbage garbage
 }
 
@@ -105,4 +107,22 @@ func (a *Account) ForHistory(usual int64) int64 {
 		return usual
 	}
 	return int64(float64(usual) * max(1-3*excess, 1.0/4))
+}
+
+// NeedsSnapshot reports whether a start would outgrow the account. A start replays v2's keys from the
+// last snapshot on, beside the newest v3 keys, so deleted v2 keys take memory once more. The apply
+// goroutine calls it at the start and after each batch, and asks for a snapshot if it returns true.
+func (a *Account) NeedsSnapshot() bool {
+	v2 := Used(a.v2.View())
+	a.mostV2 = max(a.mostV2, v2)
+	deleted := a.mostV2 - v2
+	if deleted <= a.memory/32 {
+		return false
+	}
+	v3 := a.v3.LastMemory()
+	if v3 == 0 || deleted <= a.left(v3) {
+		return false
+	}
+	a.mostV2 = v2
+	return true
 }

@@ -111,3 +111,20 @@ func TestHistoriesGiveWayOnlyToKeysBeyondTheV2Quota(t *testing.T) {
 		}
 	}
 }
+
+func TestASnapshotIsNeededWhenV3TakesTheRoomOfDeletedV2Keys(t *testing.T) {
+	v3 := &countedV3{}
+	a, q := smallMachine(0, v3)
+	fillV2(q)
+	a.NeedsSnapshot()
+	apply(q.store, store.Command{Method: store.MethodDelete, Path: put("/big", 0).Path, Recursive: true})
+	for _, step := range []struct {
+		v3MiB int64
+		want  bool
+	}{{0, false}, {16, false}, {28, true}, {32, false}} {
+		v3.keys = step.v3MiB * mib
+		if got := a.NeedsSnapshot(); got != step.want {
+			t.Errorf("with %d MiB of v3: %t, want %t", step.v3MiB, got, step.want)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 func (m *Machine) Restored(snapshot, last uint64) error {
 	m.lastAtStart, m.fromStart = last, last == 0
 	m.witness.restored(snapshot, last)
+	m.memoryNeedsSnapshot() // notes the size of the snapshot's keys
 	if !m.store.View().V3 {
 		found, err := m.v3.Found(snapshot)
 		if err != nil {

@@ -85,7 +85,12 @@ func (m *Machine) updateDirectory(index, term uint64, c store.Command) any {
 
 // SnapshotWanted implements raft.StateMachine.
 func (m *Machine) SnapshotWanted() bool {
-	wanted := m.snapshotWanted
+	wanted := m.memoryNeedsSnapshot() || m.snapshotWanted
 	m.snapshotWanted = false
 	return wanted
+}
+
+func (m *Machine) memoryNeedsSnapshot() bool {
+	account := m.options.V3.Account
+	return account != nil && account.NeedsSnapshot()
 }
