@@ -55,6 +55,7 @@ func (p *Space) DropHistory(ctx context.Context, compact func(revision int64) bo
 	p.compactor.Store(c)
 	trend := trend{least: p.fullness()}
 	for wait.Beat(ctx, crowdedLook) {
+		p.freeLingering(c)
 		fullness := p.fullness()
 		early := trend.isDue(fullness, p.index.Load().finished.Load())
 		switch {
@@ -67,6 +68,20 @@ func (p *Space) DropHistory(ctx context.Context, compact func(revision int64) bo
 			// A member without room fails its health check, so it may get no write that would make room.
 			p.MakeRoom(p.historyStopsPuts)
 		}
+	}
+}
+
+// freeLingering compacts one more revision if the last compaction has ended at a large deletion. New
+// keys would otherwise get the room that the deleted keys still take.
+func (p *Space) freeLingering(c *compactor) {
+	if p.index.Load().lingering.Load() <= p.account.Memory()/32 {
+		return
+	}
+	if p.disk.Paused() != nil || p.compacting() {
+		return
+	}
+	if next := p.keys().FirstRev() + 1; next <= p.keys().Rev() {
+		c.compact(next)
 	}
 }
 

@@ -281,3 +281,25 @@ func TestOnlyAFullMemberAwaitsAQueuedCompaction(t *testing.T) {
 		mustApply(t, d.Database, deleting("00510", "00520"))
 	}
 }
+
+// mvcc keeps the keys that the compacted revision itself has deleted.
+func TestACompactionAtALargeDeletionIsFollowedByAnother(t *testing.T) {
+	for keys, want := range map[int]int{1: 1, 10: 2} {
+		d := newTight(t, 4<<20, 0)
+		c := d.space.compactor.Load()
+		for n := range keys {
+			d.write(putting(fmt.Sprint(n, longName), ""))
+		}
+		d.write(deleting("0", "a"))
+		c.compact(d.kv.Rev())
+		for range 3 {
+			d.space.staysShort(t.Context(), c, d.space.compacting) // waits for the compaction
+			d.space.freeLingering(c)
+			d.write(putting("k", ""))
+			d.write(putting("k", ""))
+		}
+		if len(d.compactions) != want || d.kv.FirstRev() > d.compactions[0]+1 {
+			t.Errorf("%d keys: compactions at %v, want %d in a row", keys, d.compactions, want)
+		}
+	}
+}

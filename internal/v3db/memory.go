@@ -44,6 +44,10 @@ type indexMemory struct {
 	begun    atomic.Int64 // the revision of the last compaction that has freed its part of the index
 	finished atomic.Int64 // the revision of the last compaction that has passed all its records
 
+	// lingering is the keys that the compacted revision itself has deleted. They are counted no more,
+	// but only a later compaction frees them: see reached.
+	lingering atomic.Int64
+
 	// deleted has the revision of each deletion that is still its key's last change, by the hash of
 	// the name. mvcc holds such a name already when the key is created again.
 	deleted  map[uint64]int64
@@ -92,6 +96,8 @@ func (m *indexMemory) stored(change, name []byte, created bool) {
 	case mvcc.IsTombstone(change) && at.Main > m.finished.Load():
 		m.deleted[maphash.Bytes(nameSeed, name)] = at.Main
 		m.history.Add(nameMemory(len(name)) + deletedMemory)
+	case mvcc.IsTombstone(change):
+		m.lingering.Add(nameMemory(len(name)))
 	}
 }
 
@@ -122,10 +128,21 @@ func (m *indexMemory) countKeys(keys mvcc.ReadView) {
 // tombstones of the compacted revision itself, and a cluster that refuses puts gets no later revision.
 func (m *indexMemory) reached(changes, records [][]byte) {
 	for i, change := range changes {
-		if mvcc.IsTombstone(change) {
-			m.releaseName(recordField(records[i], keyField), revisionOf(change))
+		if !mvcc.IsTombstone(change) {
+			continue
+		}
+		name, revision := recordField(records[i], keyField), revisionOf(change)
+		m.releaseName(name, revision)
+		if revision == m.begun.Load() {
+			m.lingering.Add(nameMemory(len(name)))
 		}
 	}
+}
+
+// begin is called in the first step of a compaction, when mvcc has compacted its index.
+func (m *indexMemory) begin(revision int64) {
+	m.begun.Store(revision)
+	m.lingering.Store(0)
 }
 
 // removed releases a record that a compaction deletes.

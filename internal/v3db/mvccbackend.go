@@ -137,7 +137,7 @@ func (t *mvccTx) UnsafeRange(bucket backend.Bucket, key, end []byte, limit int64
 		t.preload(key, end, limit)
 		if revision := int64(binary.BigEndian.Uint64(end)) - 1; revision != t.compacting {
 			t.compacting, t.spared = revision, nil
-			t.memory.begun.Store(revision)
+			t.memory.begin(revision)
 		}
 	}
 	keys, values = t.BatchTx.UnsafeRange(bucket, key, end, limit)
