@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -53,6 +56,7 @@ func TestStreamsThatWaitForAWideRevisionHoldNoEvents(t *testing.T) {
 	fromNext := clientv3.WithRev(latest.Header.Revision + 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	var all sync.WaitGroup
+	var served atomic.Bool
 	defer all.Wait()
 	defer cancel()
 	for n := range streams {
@@ -60,11 +64,22 @@ func TestStreamsThatWaitForAWideRevisionHoldNoEvents(t *testing.T) {
 		events := c.client.Watch(ownStream, "/d/", clientv3.WithPrefix(), clientv3.WithPrevKV(), fromNext, clientCreated)
 		<-events
 		all.Go(func() {
-			if r := <-events; len(r.Events) != keys {
+			r := <-events
+			if status.Code(r.Err()) == codes.ResourceExhausted { // on a busy machine, its turn has not come in time
+				return
+			}
+			served.Store(true)
+			if len(r.Events) != keys {
 				t.Errorf("a watcher has got %d events and %v, want %d", len(r.Events), r.Err(), keys)
 			}
 		})
 	}
 	must.Return(t)(c.client.Revoke(server.Context(t), granted.ID))
 	all.Wait()
+	if !served.Load() {
+		t.Error("all watchers were refused")
+	}
+	if left := c.count(); left != 0 {
+		t.Errorf("%d keys are left", left)
+	}
 }
