@@ -44,8 +44,8 @@ type indexMemory struct {
 	begun    atomic.Int64 // the revision of the last compaction that has freed its part of the index
 	finished atomic.Int64 // the revision of the last compaction that has passed all its records
 
-	// lingering is the keys that the compacted revision itself has deleted. They are counted no more,
-	// but only a later compaction frees them: see reached.
+	// lingering is the bytes of the keys that the compacted revision itself has deleted. The account
+	// no longer counts those keys, but only a later compaction frees them: see Space.freeLingering.
 	lingering atomic.Int64
 
 	// deleted has the revision of each deletion that is still its key's last change, by the hash of

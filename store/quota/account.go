@@ -23,7 +23,7 @@ type Account struct {
 	v3     V3
 	keys   atomic.Int64 // the bytes of both APIs at the last Recount
 
-	mostV2 int64 // see NeedsSnapshot
+	mostV2 int64 // the most bytes of v2's keys since NeedsSnapshot last returned true; owned by its caller
 
 	garbage garbage
 }

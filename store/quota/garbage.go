@@ -29,7 +29,7 @@ type garbage struct {
 // returns at once. Work that copies so many bytes several times calls it first.
 //
 // Go slows such work down to stay below its memory limit, but gives up when collecting takes half of
-// the CPU time. Beside many small keys, large values or deletions get there.
+// the CPU time. Large values and mass deletions reach that point if the heap has many small keys.
 func (a *Account) AwaitCollection(bytes int) {
 	g := &a.garbage
 	if g.work.Add(int64(bytes)) < checkEvery {
@@ -37,7 +37,7 @@ func (a *Account) AwaitCollection(bytes int) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	defer g.work.Store(0) // until then, all other callers wait too
+	defer g.work.Store(0) // the count stays high during the collection, so other callers wait too
 	held := heldMemory()
 	g.floor = min(g.floor, held)
 	// A limit far below the machine's memory is only the operator's wish, and is not worth a wait.
