@@ -99,7 +99,10 @@ func TestADiskThatHangsHoldsUpNoStop(t *testing.T) {
 		m := &watched{fakeMember: newMember()}
 		s := New(options(t), m, m)
 		mount := make(chan struct{})
-		defer close(mount)
+		defer func() {
+			close(mount)
+			synctest.Wait() // the abandoned round still writes to the test's directory
+		}()
 		s.freeIn = func(string) (int64, error) {
 			<-mount
 			return 0, io.ErrUnexpectedEOF
