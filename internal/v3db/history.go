@@ -34,8 +34,9 @@ type compactor struct {
 	compact func(revision int64) bool
 	emptied atomic.Pointer[emptying] // nil once there is room for a put
 
-	turn    chan struct{} // holds a token while a goroutine compacts, and guards settled
+	turn    chan struct{} // holds a token while a goroutine compacts, and guards the fields below
 	settled int64         // the last compaction whose effect the file's size shows
+	slow    int64         // the last compaction that has outlasted a write's patience
 }
 
 func newCompactor(life context.Context, compact func(revision int64) bool) *compactor {
@@ -71,10 +72,15 @@ func (p *Space) DropHistory(ctx context.Context, compact func(revision int64) bo
 	}
 }
 
-// freeLingering compacts one more revision if the last compaction has ended at a large deletion. New
-// keys would otherwise get the room that the deleted keys still take.
+// freeLingering compacts one more revision if the last compaction has ended at a large deletion, and
+// new keys would soon get the room that the deleted keys still take.
 func (p *Space) freeLingering(c *compactor) {
-	if p.index.Load().lingering.Load() <= p.account.Memory()/32 {
+	lingering := p.index.Load().lingering.Load()
+	if lingering <= p.account.Memory()/32 {
+		return
+	}
+	used, bound := p.account.Usage()
+	if float64(used+lingering) <= crowded*float64(bound) {
 		return
 	}
 	if p.disk.Paused() != nil || p.compacting() {
@@ -142,9 +148,9 @@ func (p *Space) compacting() bool { return p.keys().FirstRev() > p.index.Load().
 
 // awaitQueuedCompaction delays a deletion from the log while this member is short of memory, and its
 // latest compaction has not begun. The proposer has waited only for its own compaction, and a member
-// that is short of memory compacts slowly.
+// that is short of memory compacts slowly. The delay is too short to time out the writes behind it.
 func (p *Space) awaitQueuedCompaction(stop <-chan struct{}) {
-	end := time.Now().Add(p.patience)
+	end := time.Now().Add(p.patience / 2)
 	for p.account.Overdrawn(p.lastMemory()) && p.keys().FirstRev() > p.index.Load().begun.Load() {
 		if wait.Closed(stop) || time.Now().After(end) {
 			return
@@ -154,7 +160,8 @@ func (p *Space) awaitQueuedCompaction(stop <-chan struct{}) {
 }
 
 // MakeRoom compacts the older half of the history and then the rest, until short returns false. It
-// gives up after the time that a request may take. It does nothing unless DropHistory runs.
+// gives up after the time that a request may take, and the next call then compacts the rest. It does
+// nothing unless DropHistory runs.
 func (p *Space) MakeRoom(short func() bool) {
 	c := p.compactor.Load()
 	if c == nil {
@@ -170,7 +177,7 @@ func (p *Space) MakeRoom(short func() bool) {
 		return
 	}
 	first, latest := p.history()
-	if half := middle(first, latest); half < latest {
+	if half := middle(first, latest); half < latest && first != c.slow {
 		if !c.compact(half) || !p.staysShort(ctx, c, short) {
 			return
 		}
@@ -185,7 +192,11 @@ func (p *Space) MakeRoom(short func() bool) {
 // false as soon as there is room, or ctx has ended.
 func (p *Space) staysShort(ctx context.Context, c *compactor, short func() bool) bool {
 	for p.compacting() {
-		if !short() || !wait.Sleep(ctx, roomLook) {
+		if !short() {
+			return false
+		}
+		if !wait.Sleep(ctx, roomLook) {
+			c.slow = p.keys().FirstRev()
 			return false
 		}
 	}

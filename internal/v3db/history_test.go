@@ -1,6 +1,7 @@
 package v3db
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -120,6 +121,31 @@ func TestAMemberThatStaysFullLeavesTheHistoryToTheOthers(t *testing.T) {
 		}
 		if round > 0 && len(d.compactions) != 2 {
 			t.Fatalf("compactions at %v, want only two: of half the history, and of the rest", d.compactions)
+		}
+	}
+}
+
+// The older half may have only keys that stay, and then each further halving takes as long and frees nothing.
+func TestACompactionThatOutlastsAWriteIsFollowedByOneOfTheRest(t *testing.T) {
+	for slow, want := range map[bool]int64{false: 26, true: 34} {
+		d := newTight(t, 4<<20, 0)
+		c, index := d.space.compactor.Load(), d.space.index.Load()
+		for range 32 {
+			d.write(putting("k", ""))
+		}
+		d.write(deleting("k", ""))
+		c.compact(18)
+		d.space.MakeRoom(d.space.compacting) // waits for the compaction
+		if slow {
+			index.finished.Store(0) // as if the compaction still ran
+			outOfPatience, cancel := context.WithCancel(t.Context())
+			cancel()
+			d.space.staysShort(outOfPatience, c, d.space.compacting)
+			index.finished.Store(18)
+		}
+		d.space.MakeRoom(func() bool { return len(d.compactions) < 2 })
+		if !slices.Equal(d.compactions, []int64{18, want}) {
+			t.Errorf("slow: %t: compactions at %v, want 18 and %d", slow, d.compactions, want)
 		}
 	}
 }
@@ -267,11 +293,11 @@ func TestOnlyAFullMemberAwaitsAQueuedCompaction(t *testing.T) {
 		}
 		mustApply(t, d.Database, deleting("00000", "00500"))
 
-		d.space.patience = 300 * time.Millisecond
+		d.space.patience = 600 * time.Millisecond
 		d.space.index.Load().begun.Store(0) // as if the compaction still waited for an earlier one
 		began := time.Now()
 		mustApply(t, d.Database, deleting("00500", "00510"))
-		if waits && time.Since(began) < d.space.patience {
+		if waits && time.Since(began) < d.space.patience/2 {
 			t.Error("the deletion has not waited")
 		}
 		d.space.patience = time.Hour // the test hangs if a later deletion waits
@@ -284,22 +310,30 @@ func TestOnlyAFullMemberAwaitsAQueuedCompaction(t *testing.T) {
 
 // mvcc keeps the keys that the compacted revision itself has deleted.
 func TestACompactionAtALargeDeletionIsFollowedByAnother(t *testing.T) {
-	for keys, want := range map[int]int{1: 1, 10: 2} {
-		d := newTight(t, 4<<20, 0)
-		c := d.space.compactor.Load()
-		for n := range keys {
-			d.write(putting(fmt.Sprint(n, longName), ""))
-		}
-		d.write(deleting("0", "a"))
-		c.compact(d.kv.Rev())
-		for range 3 {
-			d.space.staysShort(t.Context(), c, d.space.compacting) // waits for the compaction
-			d.space.freeLingering(c)
-			d.write(putting("k", ""))
-			d.write(putting("k", ""))
-		}
-		if len(d.compactions) != want || d.kv.FirstRev() > d.compactions[0]+1 {
-			t.Errorf("%d keys: compactions at %v, want %d in a row", keys, d.compactions, want)
-		}
+	for name, c := range map[string]struct{ deleted, added, want int }{
+		"few keys are deleted":        {deleted: 1, added: 26, want: 1},
+		"nothing needs their room":    {deleted: 10, added: 1, want: 1},
+		"new keys come near the room": {deleted: 10, added: 17, want: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newTight(t, 4<<20, 0)
+			compactor := d.space.compactor.Load()
+			create := func(keys int) {
+				for n := range keys {
+					mustApply(t, d.Database, putting(fmt.Sprint(n, longName), ""))
+				}
+			}
+			create(c.deleted)
+			d.write(deleting("0", "a"))
+			compactor.compact(d.kv.Rev())
+			create(c.added)
+			for range 3 {
+				d.space.MakeRoom(d.space.compacting) // waits for the compaction
+				d.space.freeLingering(compactor)
+			}
+			if len(d.compactions) != c.want || d.kv.FirstRev() > d.compactions[0]+1 {
+				t.Errorf("compactions at %v, want %d in a row", d.compactions, c.want)
+			}
+		})
 	}
 }
