@@ -36,7 +36,7 @@ type compactor struct {
 
 	turn    chan struct{} // holds a token while a goroutine compacts, and guards the fields below
 	settled int64         // the last compaction whose effect the file's size shows
-	slow    int64         // the last compaction that has outlasted a write's patience
+	gaveUp  time.Time     // when a write last stopped waiting for a compaction
 }
 
 func newCompactor(life context.Context, compact func(revision int64) bool) *compactor {
@@ -148,7 +148,7 @@ func (p *Space) compacting() bool { return p.keys().FirstRev() > p.index.Load().
 
 // awaitQueuedCompaction delays a deletion from the log while this member is short of memory, and its
 // latest compaction has not begun. The proposer has waited only for its own compaction, and a member
-// that is short of memory compacts slowly. The delay is too short to time out the writes behind it.
+// that is short of memory compacts slowly. One such delay times out no write behind it.
 func (p *Space) awaitQueuedCompaction(stop <-chan struct{}) {
 	end := time.Now().Add(p.patience / 2)
 	for p.account.Overdrawn(p.lastMemory()) && p.keys().FirstRev() > p.index.Load().begun.Load() {
@@ -160,8 +160,8 @@ func (p *Space) awaitQueuedCompaction(stop <-chan struct{}) {
 }
 
 // MakeRoom compacts the older half of the history and then the rest, until short returns false. It
-// gives up after the time that a request may take, and the next call then compacts the rest. It does
-// nothing unless DropHistory runs.
+// gives up after the time that a request may take, and a call soon afterwards compacts the rest. It
+// does nothing unless DropHistory runs.
 func (p *Space) MakeRoom(short func() bool) {
 	c := p.compactor.Load()
 	if c == nil {
@@ -177,7 +177,8 @@ func (p *Space) MakeRoom(short func() bool) {
 		return
 	}
 	first, latest := p.history()
-	if half := middle(first, latest); half < latest && first != c.slow {
+	halfFailed := time.Since(c.gaveUp) < 2*p.patience // this call may have waited as long again
+	if half := middle(first, latest); half < latest && !halfFailed {
 		if !c.compact(half) || !p.staysShort(ctx, c, short) {
 			return
 		}
@@ -196,7 +197,7 @@ func (p *Space) staysShort(ctx context.Context, c *compactor, short func() bool)
 			return false
 		}
 		if !wait.Sleep(ctx, roomLook) {
-			c.slow = p.keys().FirstRev()
+			c.gaveUp = time.Now()
 			return false
 		}
 	}

@@ -127,25 +127,25 @@ func TestAMemberThatStaysFullLeavesTheHistoryToTheOthers(t *testing.T) {
 
 // The older half may have only keys that stay, and then each further halving takes as long and frees nothing.
 func TestACompactionThatOutlastsAWriteIsFollowedByOneOfTheRest(t *testing.T) {
-	for slow, want := range map[bool]int64{false: 26, true: 34} {
+	const slow, half, all = 18, 26, 34
+	for later, want := range map[time.Duration]int64{0: all, 24 * time.Hour: half} {
 		d := newTight(t, 4<<20, 0)
 		c, index := d.space.compactor.Load(), d.space.index.Load()
-		for range 32 {
+		for d.kv.Rev() < all {
 			d.write(putting("k", ""))
 		}
-		d.write(deleting("k", ""))
-		c.compact(18)
+		c.compact(slow)
 		d.space.MakeRoom(d.space.compacting) // waits for the compaction
-		if slow {
-			index.finished.Store(0) // as if the compaction still ran
-			outOfPatience, cancel := context.WithCancel(t.Context())
-			cancel()
-			d.space.staysShort(outOfPatience, c, d.space.compacting)
-			index.finished.Store(18)
-		}
+		index.finished.Store(0)              // as if the compaction still ran
+		outOfPatience, cancel := context.WithCancel(t.Context())
+		cancel()
+		d.space.staysShort(outOfPatience, c, d.space.compacting)
+		index.finished.Store(slow)
+
+		c.gaveUp = c.gaveUp.Add(-later)
 		d.space.MakeRoom(func() bool { return len(d.compactions) < 2 })
-		if !slices.Equal(d.compactions, []int64{18, want}) {
-			t.Errorf("slow: %t: compactions at %v, want 18 and %d", slow, d.compactions, want)
+		if !slices.Equal(d.compactions, []int64{slow, want}) {
+			t.Errorf("%v later: compactions at %v, want %d and %d", later, d.compactions, slow, want)
 		}
 	}
 }
