@@ -18,7 +18,7 @@ umask 022
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 nfpm=$work/nfpm
-GOBIN=$work go install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+GOBIN=$work go install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 
 common=$work/common
 make --no-print-directory build OUT="$work/pando" COMMIT="$commit"
