@@ -146,6 +146,8 @@ type Options struct {
 	Alarms func() health.Alarms
 	// Budget is shared with the v3 API, and replaces Limits.Watchers; nil: the handler has its own.
 	Budget *budget.Budget
+	// AwaitTurn lets a write with a long body wait for memory: see quota.Account. nil: no write waits.
+	AwaitTurn func(ctx context.Context, bytes int64) (done func())
 	// Clients counts requests, and Audit records those that are refused. Each may be nil.
 	Clients *traffic.Table
 	Audit   *audit.Log
@@ -165,7 +167,7 @@ func New(s Server, o Options) http.Handler {
 	g := &gate.Gate{Server: s, Guard: o.Guard, Budget: o.Budget, Logger: o.Logger, Clients: o.Clients, Audit: o.Audit}
 	origins := wire.NewCORS(o.CORS)
 	keys := keysapi.New(s, g, keysapi.Options{
-		Bodies:    &wire.Allowance{Limit: min(bodyBudget, host.ProcessMemoryLimit().Bodies())},
+		Bodies:    &wire.Allowance{Limit: min(bodyBudget, host.ProcessMemoryLimit().Bodies()), AwaitTurn: o.AwaitTurn},
 		BodyBytes: o.Limits.BodyBytes, KeyBytes: o.Limits.HeaderBytes,
 		CORS: origins, TrustedProxies: cmp.Or(o.Self, &Self{}).TrustedProxies,
 		Past: o.Past, Now: o.Now, Clock: o.Clock, Observer: o.Observer, Slow: o.Slow, Tracer: o.Tracer,

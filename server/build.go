@@ -325,7 +325,7 @@ func (p *parts) buildGuard() {
 		Guard: p.guard, Member: m, Cluster: m.Compat, Config: cfg, TakenOver: bootstrap.WasTakenOver(cfg), Log: p.log,
 	}
 	limits := budgetOptions(cfg, p.log)
-	limits.Data, limits.Heap = m.Database().Size, budget.LiveHeap
+	limits.Data, limits.Heap, limits.AwaitCollection = m.Database().Size, budget.LiveHeap, m.AwaitCollection
 	p.budget = budget.New(limits)
 	m.Metrics.ShowBudget(p.budget)
 	p.clients = traffic.NewTable()

@@ -135,6 +135,16 @@ func (m *Member) AwaitCollection(bytes int) {
 	}
 }
 
+// AwaitTurn is quota.Account's, but gives up after the request timeout.
+func (m *Member) AwaitTurn(ctx context.Context, bytes int64) (done func()) {
+	if m.Account == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
+	defer cancel()
+	return m.Account.AwaitTurn(ctx, bytes)
+}
+
 // propose hands an entry to the log under the rules that authorized its request, and waits until it
 // has been applied. If a change of the rules comes first, the request is decided and proposed again.
 func (m *Member) propose(ctx context.Context, id uint64, data []byte, by *access.Admission) (any, raft.Timing, error) {

@@ -26,6 +26,7 @@ type Account struct {
 	mostV2 int64 // the most bytes of v2's keys since NeedsSnapshot last returned true; owned by its caller
 
 	garbage garbage
+	turns   turns
 }
 
 // V3 is the v3 half of the state.
@@ -46,7 +47,10 @@ func (noV3) MakeRoom(func() bool)         {}
 
 // NewAccount returns the account of a machine or container with so many bytes, or 0 if that is unknown.
 func NewAccount(v2 *store.Store, machineBytes int64) *Account {
-	return &Account{memory: cmp.Or(machineBytes-min(machineBytes/2, host.ProgramMemory), 1<<60), v2: v2, v3: noV3{}}
+	return &Account{
+		memory: cmp.Or(machineBytes-min(machineBytes/2, host.ProgramMemory), 1<<60), v2: v2, v3: noV3{},
+		turns: turns{first: make(chan struct{}, 1), ended: make(chan struct{}, 1)},
+	}
 }
 
 // Join adds the v3 half. It is called before the Account is used.

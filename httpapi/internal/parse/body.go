@@ -36,6 +36,7 @@ type body struct {
 	budget   *wire.Allowance // of all bodies, within the shared one
 	shared   *budget.Budget
 	hold     *budget.Hold // nil until the body takes memory
+	endTurn  func()       // nil unless the body has a turn
 	// The request, from read on.
 	w http.ResponseWriter
 	r *http.Request
@@ -44,7 +45,7 @@ type body struct {
 // Reserve reserves n more bytes.
 func (b *body) Reserve(n int64) error {
 	if !b.budget.Take(n) {
-		return &wire.Failure{Status: http.StatusServiceUnavailable, Cause: wire.CauseTooMany}
+		return tooMany()
 	}
 	if b.hold == nil {
 		b.hold = &budget.Hold{Account: b.shared.Account(b.r.Context())}
@@ -57,8 +58,28 @@ func (b *body) Reserve(n int64) error {
 	return nil
 }
 
+// awaitTurn waits until there is memory for the copies of a long body. A body that has arrived with
+// its head never waits, because its goroutine may serve many connections.
+func (b *body) awaitTurn() error {
+	if b.reserved == 0 || b.budget.AwaitTurn == nil {
+		return nil
+	}
+	if !AwaitsBody(b.r) {
+		return nil
+	}
+	b.endTurn = b.budget.AwaitTurn(b.r.Context(), b.reserved)
+	if b.endTurn == nil {
+		return tooMany()
+	}
+	return nil
+}
+
 // Release gives back all reserved memory, and returns its size. It may be called again.
 func (b *body) Release() (size int64) {
+	if b.endTurn != nil {
+		b.endTurn()
+		b.endTurn = nil
+	}
 	size = b.reserved
 	b.giveBack(size)
 	return size
@@ -288,6 +309,10 @@ func DiscardBody(w http.ResponseWriter, r *http.Request) error {
 	defer chunks.Put(chunk)
 	b := bodyReader{w: w, body: r.Body, chunk: chunk[:]}
 	return b.discard()
+}
+
+func tooMany() error {
+	return &wire.Failure{Status: http.StatusServiceUnavailable, Cause: wire.CauseTooMany}
 }
 
 func tooLarge() error { return invalidForm(causeTooLarge) }

@@ -84,13 +84,16 @@ func (f *Form) Read(w http.ResponseWriter, r *http.Request, max int64) error {
 	return nil
 }
 
-// ReadDecoded returns the whole body, without its Content-Encoding.
+// ReadDecoded returns the whole body, without its Content-Encoding. A long body may wait for its turn.
 func (f *Form) ReadDecoded(w http.ResponseWriter, r *http.Request, max int64) (string, error) {
 	text, err := f.read(w, r, max)
 	if codings := r.Header["Content-Encoding"]; len(codings) > 0 && err == nil {
-		return f.decode(text, codings, max)
+		text, err = f.decode(text, codings, max)
 	}
-	return text, err
+	if err != nil {
+		return "", err
+	}
+	return text, f.awaitTurn()
 }
 
 // declaresForm reports whether a content type is that of an urlencoded form, in any capitals and

@@ -1,6 +1,9 @@
 package wire
 
-import "sync/atomic"
+import (
+	"context"
+	"sync/atomic"
+)
 
 // ChunkSize is how much of a body or an answer is in memory for its own sake.
 const ChunkSize = 32 << 10
@@ -9,7 +12,11 @@ const ChunkSize = 32 << 10
 // goroutine may use it.
 type Allowance struct {
 	Limit int64
-	used  atomic.Int64
+	// AwaitTurn is optional. It waits until bytes that were taken may be copied, and returns the
+	// function that ends their turn, or nil if it has given up.
+	AwaitTurn func(ctx context.Context, bytes int64) (done func())
+
+	used atomic.Int64
 }
 
 // Take reserves n bytes, and reports whether they were available.

@@ -39,8 +39,11 @@ type Options struct {
 	// Data returns the size in bytes of what clients can list. It must not block.
 	Data func() int64
 	// Heap returns the bytes that the process has in use, those of clients included.
-	Heap   func() int64
-	Logger *zap.Logger
+	Heap func() int64
+	// AwaitCollection is optional, and comes before a client gets so many bytes. It waits while garbage
+	// endangers the process.
+	AwaitCollection func(bytes int)
+	Logger          *zap.Logger
 }
 
 const (

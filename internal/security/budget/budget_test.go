@@ -34,6 +34,16 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
+func TestOnlyLargeChargesAwaitACollection(t *testing.T) {
+	awaited := 0
+	hold := client(New(Options{AwaitCollection: func(bytes int) { awaited += bytes }}))
+	expect(t, "a small charge", hold.Take(Free), nil)
+	expect(t, "a large charge", hold.Take(mib), nil)
+	if awaited != mib {
+		t.Errorf("a collection was awaited for %d bytes, want %d", awaited, mib)
+	}
+}
+
 func TestWhoGetsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(Options{Memory: 64 * mib, Process: 400 * mib})

@@ -53,6 +53,9 @@ func (h *Hold) Try(n int64) error {
 	for _, a := range stalled {
 		a.Cut("it has stalled, and others need the memory that it holds (" + ErrMemory.Flag + ")")
 	}
+	if n > Free && b.options.AwaitCollection != nil {
+		b.options.AwaitCollection(int(n))
+	}
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -159,14 +160,14 @@ func TestNoMixOfRequestsEndsAMember(t *testing.T) {
 // for a paused member take what is left.
 func TestLargeValuesBesideAFullAccount(t *testing.T) {
 	need.Full(t)
-	const writers = 3
+	const keys, writers = 3, 6 // the bodies of one more writer would be refused
 	l := newLaw(t, 128<<20)
 	large := strings.Repeat("v", 1_000_000)
 	overwrite := func(times int) deed {
 		var writer atomic.Int32
 		return deed{"overwrite a large value", func(a *actor) (err error) {
 			a.member, a.value = l.members[0], large
-			key := []string{fmt.Sprint("/large/", writer.Add(1)%writers)}
+			key := []string{fmt.Sprint("/large/", writer.Add(1)%keys)}
 			for ; err == nil && a.requests < times; a.requests++ {
 				err = a.putV2(key, 0)
 			}
@@ -176,8 +177,7 @@ func TestLargeValuesBesideAFullAccount(t *testing.T) {
 			return err
 		}}
 	}
-	first := overwrite(1)
-	l.round(first, first, first)
+	l.round(slices.Repeat([]deed{overwrite(1)}, keys)...)
 
 	a := l.newActor(t.Context())
 	a.padding, a.value = strings.Repeat("n", 200), ""
@@ -185,15 +185,15 @@ func TestLargeValuesBesideAFullAccount(t *testing.T) {
 	a.padding, a.value, a.perRequest = "", large[:1000], 128
 	t.Log(a.repeat(func(keys []string) error { return a.putV2(keys, 0) }))
 
-	steady := overwrite(50)
-	l.round(steady, steady, steady)
+	steady := slices.Repeat([]deed{overwrite(25)}, writers)
+	l.round(steady...)
 	l.cluster.MoveLeader(l.members[0].Member)
-	l.round(steady, steady, steady, deed{"pause a follower", func(*actor) error {
+	l.round(append(steady, deed{"pause a follower", func(*actor) error {
 		l.members[2].Pause()
 		timing.Hold(4 * time.Second)
 		l.members[2].Resume()
 		return nil
-	}})
+	}})...)
 }
 
 // Each deleted key takes more memory until it is compacted, and the compaction of short keys takes long.
