@@ -167,7 +167,7 @@ func New(s Server, o Options) http.Handler {
 	g := &gate.Gate{Server: s, Guard: o.Guard, Budget: o.Budget, Logger: o.Logger, Clients: o.Clients, Audit: o.Audit}
 	origins := wire.NewCORS(o.CORS)
 	keys := keysapi.New(s, g, keysapi.Options{
-		Bodies:    &wire.Allowance{Limit: min(bodyBudget, host.ProcessMemoryLimit().Bodies()), AwaitTurn: o.AwaitTurn},
+		Bodies:    &wire.Allowance{Limit: min(bodyBudget, host.ProcessMemoryLimit().Bodies()), AwaitTurn: gate.InTurn(o.AwaitTurn)},
 		BodyBytes: o.Limits.BodyBytes, KeyBytes: o.Limits.HeaderBytes,
 		CORS: origins, TrustedProxies: cmp.Or(o.Self, &Self{}).TrustedProxies,
 		Past: o.Past, Now: o.Now, Clock: o.Clock, Observer: o.Observer, Slow: o.Slow, Tracer: o.Tracer,
@@ -183,6 +183,9 @@ func (o *Options) setDefaults(s Server) {
 	o.Logger = cmp.Or(o.Logger, zap.NewNop())
 	o.Observer = cmp.Or[Observer](o.Observer, noObserver{})
 	o.Limits = cmp.Or(o.Limits, DefaultLimits())
+	if o.AwaitTurn == nil {
+		o.AwaitTurn = func(context.Context, int64) func() { return func() {} }
+	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}

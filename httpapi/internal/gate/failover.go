@@ -45,6 +45,23 @@ func (g *Gate) WriteContext(w http.ResponseWriter, r *http.Request) (ctx context
 	}
 }
 
+// InTurn makes a wire.Allowance's AwaitTurn from a wait for memory. A write gets no turn if its client
+// has given up during the wait.
+func InTurn(await func(context.Context, int64) (done func())) func(http.ResponseWriter, *http.Request, int64) (done func()) {
+	return func(w http.ResponseWriter, r *http.Request, bytes int64) func() {
+		if holding, ok := w.(httpconn.HoldingWriter); ok && !holding.MayWait() {
+			return func() {} // the body was short until it was decompressed
+		}
+		began := time.Now()
+		done := await(wire.DetachedContext(r), bytes)
+		if done != nil && DropIfAbandoned(w, r, began) != nil {
+			done()
+			return nil
+		}
+		return done
+	}
+}
+
 // DropIfAbandoned returns an error if a write has waited since began, and its client has left. The client
 // may have retried at another member and continued, so the write would undo later writes.
 func DropIfAbandoned(w http.ResponseWriter, r *http.Request, began time.Time) error {

@@ -58,16 +58,12 @@ func (b *body) Reserve(n int64) error {
 	return nil
 }
 
-// awaitTurn waits until there is memory for the copies of a long body. A body that has arrived with
-// its head never waits, because its goroutine may serve many connections.
+// awaitTurn waits until there is memory for the copies of a long body.
 func (b *body) awaitTurn() error {
 	if b.reserved == 0 || b.budget.AwaitTurn == nil {
 		return nil
 	}
-	if !AwaitsBody(b.r) {
-		return nil
-	}
-	b.endTurn = b.budget.AwaitTurn(b.r.Context(), b.reserved)
+	b.endTurn = b.budget.AwaitTurn(b.w, b.r, b.reserved)
 	if b.endTurn == nil {
 		return tooMany()
 	}

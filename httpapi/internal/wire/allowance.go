@@ -1,7 +1,7 @@
 package wire
 
 import (
-	"context"
+	"net/http"
 	"sync/atomic"
 )
 
@@ -14,7 +14,7 @@ type Allowance struct {
 	Limit int64
 	// AwaitTurn is optional. It waits until bytes that were taken may be copied, and returns the
 	// function that ends their turn, or nil if it has given up.
-	AwaitTurn func(ctx context.Context, bytes int64) (done func())
+	AwaitTurn func(w http.ResponseWriter, r *http.Request, bytes int64) (done func())
 
 	used atomic.Int64
 }
