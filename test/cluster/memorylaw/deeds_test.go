@@ -103,8 +103,10 @@ func (a *actor) expire() error {
 	return nil
 }
 
+// run gives a deletion three of the member's request timeouts, as the defaults do.
 func (a *actor) run(command ...string) error {
-	output, status := server.TryPando(a.law.t, append([]string{"--endpoints", a.Endpoint, "--timeout", server.Patience.String()}, command...)...)
+	flags := []string{"--endpoints", a.Endpoint, "--timeout", (3 * server.Patience).String()}
+	output, status := server.TryPando(a.law.t, append(flags, command...)...)
 	if status != 0 {
 		return errors.New(output)
 	}
