@@ -51,8 +51,24 @@ func Share(f *flags.Set) session.Action {
 			fmt.Fprintf(s.Err, "note: the directory %s is now shared. To end that: pando share --end %[1]s\n"+
 				"To list shares, run `pando share` alone.\n", dir)
 		}
-		return listShares(ctx, s.Console, c)
+		shared, err := c.Shares(ctx)
+		if err != nil {
+			return err
+		}
+		if len(words) == 1 { // behind a balancer, the list may come from a member that lacks the change
+			shared = withChange(shared, endpoint.KeyName(words[0]), *end)
+		}
+		return listShares(ctx, s.Console, c, shared)
 	}
+}
+
+// withChange returns the shared directories after the sharing of dir has begun or ended.
+func withChange(shared []string, dir string, ended bool) []string {
+	shared = slices.DeleteFunc(shared, func(other string) bool { return other == dir })
+	if ended {
+		return shared
+	}
+	return slices.Sorted(slices.Values(append(shared, dir)))
 }
 
 // shareCarefully shares a directory, unless the API that loses would lose too many keys.
@@ -91,11 +107,7 @@ func keysBelow(ctx context.Context, space keyspace.Space, dir string) (keyspace.
 }
 
 // listShares prints how often each directory was asked for by each API, and which are shared. Every member has counted for itself.
-func listShares(ctx context.Context, con *console.Console, c *client.Client) error {
-	shared, err := c.Shares(ctx)
-	if err != nil {
-		return err
-	}
+func listShares(ctx context.Context, con *console.Console, c *client.Client, shared []string) error {
 	r, err := session.ReadRoster(ctx, c)
 	if err != nil {
 		return err
