@@ -45,6 +45,9 @@ func (l life) outlast(s stranger) {
 	inprocess.Must(l.t, halt())
 	tenant := l.occupy(absent, s)
 	defer tenant.end()
+	if s.relay != nil {
+		l.pass(1) // the members meet the stranger before a restart moves the client port behind it
+	}
 
 	steps := []func(absent *member){l.compareData, l.restartAnother, l.joinBeside}
 	for _, i := range l.Perm(len(steps)) {
