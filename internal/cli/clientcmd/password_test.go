@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"pando/test/harness/clitest"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
 func TestPasswordFiles(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4", "--enable-v3"}})
 	const littleEndian = "\xff\xfes\x00\xe9\x00z\x00\r\x00\n\x00" // as PowerShell writes it

@@ -66,6 +66,7 @@ func TestV3AfterAGap(t *testing.T) {
 
 // TestHints: a command names the other API where that has keys of its own which the caller may read.
 func TestHints(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	// A command gives up its hint after half a second, and a login at the usual cost can take longer.
 	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--bcrypt-cost=4"}})

@@ -33,6 +33,7 @@ func wantKeys(t *testing.T, s *server.Server, api string, exist map[string]bool)
 }
 
 func TestOnlyAnExportPrunesHiddenKeys(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	clitest.Run(t, s, "set /app/a 1", "set /app/_old 1", "set /app/gone/_lock 1", "set /app/gone/k 1")
@@ -52,6 +53,7 @@ func TestOnlyAnExportPrunesHiddenKeys(t *testing.T) {
 
 // Neither a mirror nor a restricted user sees the hidden keys that keep a directory.
 func TestASurplusDirectoryWithAHiddenKeyStays(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
 	fill := []string{"set /app/a 1", "set /app/gone/deep/_lock 1", "set /app/gone/k 1", "set /app/only/_lock 1"}
@@ -112,6 +114,7 @@ func TestPruningTheRoot(t *testing.T) {
 }
 
 func TestImportLeavesNoKeyThatWouldVanish(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	file := clitest.Saved(t, "beta: \"on\"\nnew: 1\n")

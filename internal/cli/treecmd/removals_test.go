@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"pando/test/harness/clitest"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -21,6 +22,7 @@ func numbered(t *testing.T, keys int) string {
 }
 
 func TestImportRemovesMostKeysOnlyWithForce(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	full := numbered(t, 30)

@@ -9,6 +9,7 @@ import (
 	"pando/internal/cli/account"
 	"pando/test/harness/clitest"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
 	"pando/test/harness/server"
 )
 
@@ -33,6 +34,7 @@ func wantTTLs(t *testing.T, s *server.Server, arguments string, want map[string]
 }
 
 func TestASharedKeyKeepsItsExpiry(t *testing.T) {
+	need.Long(t)
 	t.Setenv("VISUAL", "true")
 	s := server.Start(t, server.Options{})
 	clitest.Run(t, s, "share /s", "set /s/plain 1", "set --v3 --ttl 10m /s/lease 1", "set --ttl 20m /s/ttl 1",
@@ -59,6 +61,7 @@ func TestASharedKeyKeepsItsExpiry(t *testing.T) {
 }
 
 func TestASharedKeyKeepsItsExpiryForARestrictedUser(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
 	clitest.Run(t, s, "share /s", "set --v3 --ttl 10m /s/_lease 1", "set --v3 --ttl 10m /s/lease 1", "set --ttl 20m /s/_ttl 1")
