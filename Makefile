@@ -202,7 +202,7 @@ fuzz: ## every fuzz target (or those that match FUZZ) for FUZZTIME; lists the fa
 	@test/harness/fuzz.sh '$(FUZZTIME)' '$(FUZZ)'
 
 # docs/dev/dependencies.md says why these modules stay at the versions that other modules require.
-HELD_MODULES = go.etcd.io/raft/v3 go.etcd.io/bbolt github.com/spf13/pflag github.com/dustin/go-humanize
+HELD_MODULES = go.etcd.io/raft/v3 go.etcd.io/bbolt github.com/dustin/go-humanize
 LINKED_MODULES = $(sort $(shell go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}' .))
 .PHONY: update
 update: ## raises the modules that the binary links to their newest versions; needs only the Go proxy
