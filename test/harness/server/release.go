@@ -34,6 +34,7 @@ var Releases = []struct{ Version, Commit string }{
 	{"1.11.0", "9382dbf6cedcf16065bc45cd2c2828386f688e2e"},
 	{"1.12.0", "92a93e4239886099a71d6596203c52929e8399ca"},
 	{"1.13.0", "d0371c3c02bdd59e9f5c1a0c06afbef0527c4f7c"},
+	{"1.14.0", "616d46b4fd92c2ca204a4b3e13d69f43d9ffb69b"},
 }
 
 // LastVersion is the version of the newest release.
