@@ -83,7 +83,7 @@ func (f *flags) openedByImage() error {
 func (f *flags) noteUnusedVolume() {
 	if f.usesImageDataDir() && exists(bitnamiVolume) {
 		f.warn("the volume at %s is not used: this member's data is in %s, which needs a volume of its own. "+
-			"See docs/reference/containers.md", bitnamiVolume, imageDataDir)
+			"See docs/reference/migration.md#where-etcds-data-is", bitnamiVolume, imageDataDir)
 	}
 }
 
@@ -128,7 +128,7 @@ func (c *Config) CheckNewMember() error {
 		isNew := !holdsData(c.DataDir) && !usedByPando(c.DataDir)
 		if hasData && isNew && !sameFile(former.path, c.DataDir) {
 			return refuse("this member would start empty in %s, but %s holds data or cannot be read. %s. "+
-				"See docs/reference/containers.md", c.DataDir, former.path, former.advice)
+				"See docs/reference/migration.md#where-etcds-data-is", c.DataDir, former.path, former.advice)
 		}
 	}
 	return nil
