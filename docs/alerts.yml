@@ -97,7 +97,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has replaced its data with the cluster's ({{ $labels.cause }}). Check its disk and memory."
-          description: "The cluster needs no action. Also check that the data directory is on a persistent disk. See docs/reference/repair.md."
+          description: "The cluster needs no action. Also check that the data directory is on a persistent disk. See docs/reference/troubleshooting.md#members-that-repair-themselves."
       # The second line spares short-lived certificates that are renewed on time.
       - alert: PandoCertificateExpires
         expr: |

@@ -171,7 +171,7 @@ func TestManualHasContentsAndSearch(t *testing.T) {
 	h := page(false)
 	for path, want := range map[string]string{
 		"/ui/manual/install.md":            `<a href="#as-a-service-of-systemd">As a service of systemd</a>`,
-		"/ui/manual/?q=LATE+disk":          `manual/reference/repair.md#a-disk-that-is-mounted-late"`,
+		"/ui/manual/?q=LATE+disk":          `manual/reference/troubleshooting.md#a-disk-that-is-mounted-late"`,
 		"/ui/manual/?q=RequiresMountsFor":  `manual/reference/process.md#the-unit"`,
 		"/ui/manual/?q=%3Cscript%3E+xyzzy": "&lt;script&gt; xyzzy”</h1>\n<ul><li>There are none.",
 	} {

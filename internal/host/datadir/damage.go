@@ -62,7 +62,7 @@ func Taken(name string) error {
 // ErrHidden is ErrDisplaced for a directory that is beneath a mount point now. Either side may have
 // the only copy of some writes, so the message does not say which one to give up.
 var ErrHidden = classify(errors.New("hidden by a disk that was mounted over it. If that is this "+
-	"member's own disk, restart the member as docs/reference/repair.md describes for a late disk. "+
+	"member's own disk, see docs/reference/troubleshooting.md#a-disk-that-is-mounted-late. "+
 	"Keep the hidden files, which may have the latest writes"), ErrDisplaced)
 
 // moved is ErrDisplaced for a directory that is elsewhere now.

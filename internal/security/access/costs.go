@@ -50,7 +50,7 @@ const (
 	Import
 )
 
-// limits are those of one member. docs/reference/limits.md shows them.
+// limits are those of one member.
 var limits = [...]budget.TurnLimit{
 	Search:   {Places: 2, Waiting: 64},
 	Report:   {Places: 2, Waiting: 256},

@@ -95,7 +95,7 @@ func TestLateDataDisksAfterAPowerCut(t *testing.T) {
 	}
 }
 
-// Disks without a founding mark, as etcd leaves them, need the restart of docs/reference/repair.md.
+// Disks without a founding mark, as etcd leaves them, need the restart of docs/reference/troubleshooting.md.
 func TestAllDisksAreLateAndHaveNoMark(t *testing.T) {
 	t.Parallel()
 	c, all := start(t, 3)
@@ -234,7 +234,7 @@ func TestMemberCatchesUpBeneathItsMountPoint(t *testing.T) {
 	}
 }
 
-// These are the steps of docs/reference/repair.md.
+// These are the steps of docs/reference/troubleshooting.md.
 func TestHiddenMembersAreRepairedOneAtATime(t *testing.T) {
 	t.Parallel()
 	c, all := start(t, 5)
