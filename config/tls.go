@@ -43,7 +43,8 @@ func (f *flags) tlsFlags(s *flag.FlagSet) {
 		s.String(side.prefix+"trusted-ca-file", "",
 			"PEM `file` with the CAs that verify the certificates of "+side.who+". The port then requires such a certificate.")
 		s.Bool(side.prefix+"client-cert-auth", false,
-			"Require a certificate from "+side.who+". Set it to false to require none in spite of a CA file.")
+			"Require a certificate from "+side.who+". Set it to false to require none in spite of a CA file. "+
+				"Default: true with a CA file, otherwise false.")
 		s.String(side.prefix+"ca-file", "",
 			"PEM `file` with CAs. Deprecated: use --"+side.prefix+"trusted-ca-file together with --"+side.prefix+"client-cert-auth.")
 		s.Bool(side.prefix+"auto-tls", false,
