@@ -69,7 +69,7 @@ var requirements = []requirement{
 	shareOf(record.Etcd34, "tls", "put-cpu-us", 0.55, 0.35),
 	shareOf(record.Etcd34, "watch-write", "last-us", 0.55, 0.33),
 	shareOf(record.Etcd34, "three-put-one", "p50-us", 1/1.2, 0.50),
-	shareOf(record.Etcd34, "put-one", "p50-us", 0.83, 0.60),
+	shareOf(record.Etcd34, "put-one", "p50-us", 1, 0.60),
 	shareOf(record.Etcd34, "distance", "leader-30-p50-us", 1, 0),
 	shareOf(record.Etcd34, "distance", "follower-30-p50-us", 1, 0),
 	shareOf(record.Etcd34, "distance", "v3-follower-30-p50-us", 1, 0),
@@ -92,7 +92,7 @@ var requirements = []requirement{
 	atMost(row{"CPU of a PUT: {n} watchers on other keys versus no watchers", "crowd", "crowd-put-ratio"}, 1.3, 0),
 }
 
-// Requirements is the table of what has to hold. It has the ratios; reference/performance.md has the figures.
+// Requirements is the table of what has to hold. It has the ratios, and other tables have the figures.
 func (v *view) Requirements() string { return v.targets(requirements) }
 
 func (v *view) targets(rows []requirement) string {

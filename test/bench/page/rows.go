@@ -25,7 +25,7 @@ func (r row) with(value string) row {
 	return r
 }
 
-// sections are the tables of reference/performance.md.
+// sections are the tables of figures on both pages.
 var sections = map[string][]row{
 	"v2": {
 		{"v2 GET", "get", "cpu-us"},

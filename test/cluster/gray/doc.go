@@ -6,6 +6,6 @@
 // accept writes again, and /health has to report the true state.
 //
 // Pando has to get through every scenario. etcd runs only in `make bench-gray`, which puts the times
-// of both into docs/reference/performance.md. Neither those times nor etcd's failures are part of a verdict.
+// of both into docs/dev/benchmarks.md. Neither those times nor etcd's failures are part of a verdict.
 // The tests have the build tag long.
 package gray
