@@ -42,6 +42,10 @@
 //   - that a revoked certificate stays revoked when its name is issued again;
 //   - that a certificate does not outlive its user.
 //
+// Every member has the CA's key, so that it can admit others and renew its certificates without a
+// quorum. Withholding the key from read replicas would protect little, because any member's
+// certificate allows writing to the Raft log.
+//
 // Its records are ordinary keys below /0 of the v2 tree, which no client reaches and which etcd and
 // earlier releases ignore.
 package enroll
