@@ -22,7 +22,12 @@ import (
 func (h *Handler) Reach(ctx context.Context, v *store.View, key string, mappings []policy.Mapping) policy.Reach {
 	key = path.Clean("/" + key)
 	r := &reach{ctx: ctx, guard: h.gate.Guard, view: v, now: h.gate.Guard.At(v)}
-	r.add(policy.Request{Shows: true}, http.MethodGet, key, false)
+	read := policy.Request{Shows: true}
+	if n, missing := v.Lookup(wire.KeysPrefix + key); missing == nil && n.Dir() {
+		r.add(read, http.MethodGet, key, true) // to read a directory is to read all that is below it
+		read.Way = "listing " + policy.Word(key)
+	}
+	r.add(read, http.MethodGet, key, false)
 	if key != "/" { // the root is read-only
 		r.add(policy.Request{Shows: true, Writes: true}, http.MethodPut, key, false)
 	}
@@ -82,6 +87,9 @@ func (r *reach) add(request policy.Request, method, key string, recursive bool) 
 		request.Check = func(who auth.Credentials) error {
 			asked.who = who
 			return asked.check(r.ctx, r.guard, r.view, r.now)
+		}
+		if sent != key {
+			request.Way = cmp.Or(request.Way, "only as "+policy.Word(sent))
 		}
 		r.Requests = append(r.Requests, request)
 	}

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
-	"strings"
 	"sync"
 	"time"
 
@@ -104,19 +103,4 @@ func (g *Guard) UserOfJSON(r *http.Request) string {
 		return ""
 	}
 	return g.UserOf(r.TLS.VerifiedChains[0][0])
-}
-
-// allowKey is auth.Service.AllowKey. etcd's patterns "/app" and "/app/*" together cover a directory,
-// yet etcd refuses a recursive request for "/app". A self-managed cluster allows it.
-func (g *Guard) allowKey(ctx context.Context, v *store.View, c auth.Credentials, want auth.Want) error {
-	err := g.o.V2.AllowKey(ctx, v, c, want)
-	if g.o.Vouches == nil || !c.Anonymous || !want.Recursive || strings.HasSuffix(want.Key, "/") || !errors.Is(err, auth.ErrDenied) {
-		return err
-	}
-	itself, below := want, want
-	itself.Recursive, below.Key, below.NoGuest = false, want.Key+"/", true
-	if err := g.o.V2.AllowKey(ctx, v, c, itself); err != nil {
-		return err
-	}
-	return g.o.V2.AllowKey(ctx, v, c, below)
 }

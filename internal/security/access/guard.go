@@ -166,7 +166,7 @@ func (g *Guard) Allow(ctx context.Context, v *store.View, need Need, c auth.Cred
 		return nil
 	case UserOrGuest, User:
 		want.NoGuest = need == User
-		return g.allowKey(ctx, v, c, want)
+		return g.o.V2.AllowKey(ctx, v, c, want)
 	case RootV2:
 		return g.o.V2.AllowRoot(ctx, v, c)
 	case RootV3, EitherRoot:

@@ -18,6 +18,14 @@ type Want struct {
 	NoGuest bool
 }
 
+// split returns the two parts of a recursive request: the key itself, and all that is below it.
+func (w Want) split() (itself, below Want) {
+	itself, below = w, w
+	itself.Recursive = false
+	below.Key = strings.TrimSuffix(w.Key, "/") + "/"
+	return itself, below
+}
+
 // allows reports whether the role allows what is asked for.
 func (r *Role) allows(w Want) bool {
 	if r == rootRole {
@@ -33,11 +41,10 @@ func (r *Role) allows(w Want) bool {
 // allowsGuest is allows for the role guest. The reference ignores Recursive for a guest, so its clients
 // name a directory without the final slash. Here the role has to cover what is below that name, too.
 func (r *Role) allowsGuest(w Want) bool {
-	itself := Want{Key: w.Key, Write: w.Write}
 	if !w.Recursive {
-		return r.allows(itself)
+		return r.allows(w)
 	}
-	below := Want{Key: strings.TrimSuffix(w.Key, "/") + "/", Write: w.Write, Recursive: true}
+	itself, below := w.split()
 	return r.allows(itself) && r.allows(below)
 }
 

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
 	"slices"
@@ -79,6 +80,7 @@ type Credentials struct {
 // docs/dev/spec/cluster.md, section 9.2. The error is ErrDenied, ErrBusy, ErrUnverified or that of ctx.
 func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w Want) error {
 	t := s.table(v)
+	w.Key = cmp.Or(w.Key, "/") // "/*" covers the root in both spellings
 	assumedUser := c.Trial != nil && c.Certified != ""
 	if c.Anonymous && !w.NoGuest && !assumedUser {
 		if guest := t.role(GuestName); guest != nil && guest.allowsGuest(w) {
@@ -90,7 +92,12 @@ func (s *Service) AllowKey(ctx context.Context, v *store.View, c Credentials, w 
 	if err != nil {
 		return err
 	}
-	return t.decide(a, w, c.Trial)
+	if err := t.decide(a, w, c.Trial); err == nil || !w.Recursive {
+		return err
+	}
+	// "/app" and "/app/*" together cover a directory, although etcd refuses a recursive request for "/app".
+	itself, below := w.split()
+	return cmp.Or(t.decide(a, itself, c.Trial), t.decide(a, below, c.Trial))
 }
 
 // decide admits a user if one of its roles allows what it wants. A trial learns of each such role.

@@ -22,7 +22,7 @@ type Row struct {
 
 // Request is a request of the v2 API that shows or changes a key.
 type Request struct {
-	// Way describes a request that does not name the key, as in "listing /prod".
+	// Way describes any request but the plain request for the key, as in "listing /prod".
 	Way           string
 	Shows, Writes bool
 	// Check is the check that the keys API makes for this request.
@@ -125,10 +125,10 @@ type reason struct {
 // add notes that the reason admits a request. It mentions the request only if that gives a new right.
 func (r *reason) add(request *Request) {
 	isNew := (request.Shows && !r.read) || (request.Writes && !r.write)
-	switch {
-	case isNew && request.Way != "":
+	if isNew && request.Way != "" && !slices.Contains(r.ways, request.Way) {
 		r.ways = append(r.ways, request.Way)
-	case isNew && request.Writes && !r.read:
+	}
+	if request.Writes && request.Shows && !r.read {
 		r.ways = append(r.ways, "a write returns the old value")
 	}
 	r.read, r.write = r.read || request.Shows, r.write || request.Writes
