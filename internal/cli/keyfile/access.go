@@ -11,14 +11,14 @@ import (
 	"pando/internal/security/policy"
 )
 
-// ParseAccess reads a file of users and roles, in YAML or JSON. docs/reference/access.md describes it.
+// ParseAccess reads a file of users and roles, in the formats of Parse. docs/reference/access.md describes it.
 func ParseAccess(text []byte) (policy.File, error) {
 	f := policy.File{Roles: map[string]policy.Role{}, Users: map[string]policy.User{}}
 	text, err := PlainText(text)
 	if err != nil {
 		return f, err
 	}
-	tree, err := readYAML(text)
+	tree, err := readAccessTree(text)
 	if err != nil {
 		return f, err
 	}
@@ -31,6 +31,29 @@ func ParseAccess(text []byte) (policy.File, error) {
 		return f, err
 	}
 	return f, f.Check()
+}
+
+func readAccessTree(text []byte) (*value, error) {
+	format, err := formatOf(text)
+	switch {
+	case err != nil:
+		return nil, err
+	case format == "YAML":
+		return readYAML(text)
+	case format == "TOML":
+		return readTOML(text)
+	}
+	values, err := readJSON(text)
+	switch {
+	case err == nil && len(values) > 1:
+		return nil, at(values[1].line, "text follows the end of the JSON value; a file may have only one")
+	case err == nil:
+		return values[0], nil
+	}
+	if tree, notYAML := readYAML(text); notYAML == nil { // YAML in braces begins as JSON does
+		return tree, nil
+	}
+	return nil, err
 }
 
 // readFields passes each field of a mapping to its reader. known names the fields for a message.
@@ -64,8 +87,8 @@ func readEntries[T any](v *value, into map[string]T, read func(*value) (T, error
 
 func readRole(v *value) (r policy.Role, err error) {
 	err = v.readFields("the role "+policy.Word(v.name), "readwrite, read, v2 and v3", map[string]func(*value) error{
-		"readwrite": listInto(&r.ReadWrite, readText),
-		"read":      listInto(&r.Read, readText),
+		"readwrite": listInto(&r.ReadWrite, readPath),
+		"read":      listInto(&r.Read, readPath),
 		"v2":        grantsInto(&r.V2),
 		"v3":        grantsInto(&r.V3),
 	})
@@ -133,13 +156,25 @@ func readText(v *value) (string, error) {
 	return v.text, nil
 }
 
+// slip matches what YAML takes for a part of an unquoted text, although its writer has meant something
+// else: spaces and separators between two paths, quotation marks, and invisible characters.
+var slip = lazy(`[\s\p{Z}\p{Cf}\p{Pi}\p{Pf}„‚"\x60,;，；、]|'$`)
+
+// readPath refuses a slip, because the role would silently lose the path that was meant.
+func readPath(v *value) (string, error) {
+	if v.bare && slip().MatchString(v.text) {
+		return "", at(v.line, "%q would be one path. Give each path its own dash or comma, or put this path into plain quotes", v.text)
+	}
+	return readText(v)
+}
+
 func readPattern(v *value) (policy.Pattern, error) {
 	if v.kind != list {
-		text, err := readText(v)
+		text, err := readPath(v)
 		return policy.Pattern(text), err
 	}
 	var pair []string
-	if err := listInto(&pair, readText)(v); err != nil {
+	if err := listInto(&pair, readPath)(v); err != nil {
 		return "", err
 	}
 	if len(pair) != 2 {

@@ -121,23 +121,35 @@ var (
 	jsonComment = lazy(`^/[/*]`)
 )
 
-// read chooses the format by the first line.
-func read(text []byte, origin string) (*File, error) {
+// formatOf chooses the format by the first line.
+func formatOf(text []byte) (string, error) {
 	found := firstLine().FindSubmatchIndex(text)
 	if found == nil {
-		return nil, errors.New("nothing in it")
+		return "", errors.New("nothing in it")
 	}
-	line, rest := text[found[2]:found[3]], text[found[2]:]
-	format, readTree := "TOML", readTOML
-	switch {
-	case origin != "":
-		format, readTree = "YAML", readYAML
+	switch line, rest := text[found[2]:found[3]], text[found[2]:]; {
 	case tomlTable().Match(line) && !json.Valid(rest):
 	case jsonComment().Match(line), (line[0] == '{' || line[0] == '[') && !yamlStart().Match(line):
-		f, err := fromJSON(text)
-		return f, namingFormat(err, "JSON")
+		return "JSON", nil
 	case !tomlPair().Match(line) || yamlStart().Match(line):
-		format, readTree = "YAML", readYAML
+		return "YAML", nil
+	}
+	return "TOML", nil
+}
+
+func read(text []byte, origin string) (*File, error) {
+	format, err := formatOf(text)
+	readTree := readYAML
+	switch {
+	case err != nil:
+		return nil, err
+	case origin != "":
+		format = "YAML"
+	case format == "JSON":
+		f, err := fromJSON(text)
+		return f, namingFormat(err, format)
+	case format == "TOML":
+		readTree = readTOML
 	}
 	tree, err := readTree(text)
 	switch {

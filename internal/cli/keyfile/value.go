@@ -22,6 +22,7 @@ const (
 type value struct {
 	kind     kind
 	line     int
+	bare     bool     // in YAML, without quotes
 	text     string   // of a scalar
 	inJSON   string   // of a literal, if JSON has another spelling for it
 	name     string   // in the mapping that it belongs to

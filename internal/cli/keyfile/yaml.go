@@ -109,7 +109,7 @@ func (r *yamlReader) value(n *yaml.Node) (*value, error) {
 		defer delete(r.open, n.Alias)
 		return r.value(n.Alias)
 	}
-	v := &value{kind: quoted, line: n.Line, text: n.Value}
+	v := &value{kind: quoted, line: n.Line, text: n.Value, bare: n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0}
 	switch tag := n.ShortTag(); {
 	case len(tag) < 2 || tag[:2] != "!!":
 		return nil, at(n.Line, "the tag %s would be lost; put the value into quotes", tag)
