@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"pando/config"
-	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
@@ -34,7 +33,7 @@ func DefineMemberFlags(f *flags.Set) *MemberFlags {
 	return c
 }
 
-// find looks for the member by the settings that the server would go by, or else by `pando env`.
+// find looks for the member by the server's settings, else by `pando env`, else in the default directories.
 func (c *MemberFlags) find(s *session.Session) (*enroll.Local, error) {
 	dirs, named, err := session.LocalDirs(c.dataDir, c.name, c.configFile)
 	if err != nil {
@@ -43,28 +42,28 @@ func (c *MemberFlags) find(s *session.Session) (*enroll.Local, error) {
 	if named || c.name != "" {
 		return enroll.FindLocal(dirs)
 	}
-	chosen := dirOfRootEnv()
-	if chosen != "" {
-		dirs = append(dirs, chosen)
+	if chosen := dirOfRootEnv(); chosen != "" {
+		return enroll.FindLocal([]string{chosen})
 	}
 	m, err := enroll.FindLocal(dirs)
 	if here := session.DirsInWorkingDir(); err != nil && len(here) > 1 {
 		return nil, fmt.Errorf("%w. Several members are here: %s", err, strings.Join(here, ", "))
 	}
-	if err == nil && chosen != "" && m.Dir != enroll.DirOf(chosen) {
-		fmt.Fprintf(s.Err, "note: this command uses the member at %s. "+
-			"For the one in the environment, add --data-dir %s\n", m.Endpoint, console.Quote(chosen))
-	}
 	return m, err
 }
 
-// findAndNote is find, and says so if the client's commands would go elsewhere.
+// findAndNote finds the member that `pando env` has chosen for the client's commands, unless a flag
+// names another. It says so if the client's commands would go elsewhere.
 func (c *MemberFlags) findAndNote(s *session.Session) (*enroll.Local, error) {
-	m, err := c.find(s)
+	if *c != (MemberFlags{}) {
+		return c.find(s)
+	}
+	chosen := MemberFlags{dataDir: dirOfRootEnv()}
+	m, err := chosen.find(s)
 	if err != nil {
 		return nil, err
 	}
-	if name := variableForOtherServer(m.Endpoint); name != "" && *c == (MemberFlags{}) {
+	if name := variableForOtherServer(m.Endpoint); name != "" {
 		fmt.Fprintf(s.Err, "note: this command uses the member on this machine, at %s, "+
 			"whatever %s says\n", m.Endpoint, name)
 	}
