@@ -100,7 +100,7 @@ func AuthExport(ctx context.Context, s *session.Session, _ []string) error {
 func AuthImport(f *flags.Set) session.Action {
 	options := map[string]*bool{
 		"dryRun": f.Bool("dry-run", false, "Print the changes, but make none."),
-		"prune":  f.Bool("prune", false, "Remove the users and roles that the file does not name."),
+		"prune":  f.Bool("prune", false, "Remove the users and roles that the file does not name, except those of pando cert."),
 		"force":  f.Bool("force", false, "Let --prune remove more than half of the users."),
 	}
 	return func(ctx context.Context, s *session.Session, words []string) error {

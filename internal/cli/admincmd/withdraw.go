@@ -14,7 +14,6 @@ import (
 	"pando/internal/cli/account"
 	"pando/internal/cli/console"
 	"pando/internal/cli/session"
-	"pando/internal/cluster/start/enroll"
 	"pando/internal/security/auth"
 	"pando/internal/security/policy"
 )
@@ -70,24 +69,15 @@ func (w withdrawal) run(ctx context.Context, s *session.Session, c account.Regis
 	return acknowledge(s.Console, err, w.done)
 }
 
-// runWithoutRules is run for etcd, for a release before 1.14.0, and behind a gateway that passes on only
-// etcd's routes. None of them shows v3's users to v2's root.
+// runWithoutRules is run for etcd, and behind a gateway that passes on only etcd's routes. Neither
+// shows v3's users to v2's root.
 func (w withdrawal) runWithoutRules(ctx context.Context, s *session.Session, c *client.Client) error {
 	guardsV3, err := c.V3HasPasswords(ctx)
 	mayGuardV3 := guardsV3 || err != nil // a gateway may refuse that route too
-	selfManaged := false
-	if cfg := c.Config(); cfg.TLS != nil {
-		_, err := enroll.CertificatesAt(cfg.Endpoints, cfg.TLS).Holders(ctx)
-		selfManaged = err == nil
-	}
 	err = w.change(new(policy.Rules))
 	if err == nil && mayGuardV3 {
 		return fmt.Errorf("%s in v2, but v3 may still grant the same, because /v2/access cannot be read. "+
 			"If v3 has the same account, repeat the command with --v3", w.done)
-	}
-	if err == nil && selfManaged {
-		return fmt.Errorf("%s in v2, but v3 may still grant the same, because the member runs a release before 1.14.0. "+
-			"Repeat the command with --v3, and end a removed user's certificates with `pando cert revoke`", w.done)
 	}
 	return acknowledge(s.Console, err, w.done)
 }
@@ -254,17 +244,22 @@ func revokeRights(ctx context.Context, s *session.Session, c account.Registry, n
 				less.Read = withDirectory(less.Read, role.Permissions.KV.Read, r)
 				less.Write = withDirectory(less.Write, role.Permissions.KV.Write, r)
 			}
+			if below := asked.pattern + "/*"; asked.anyIn(r.V2.Roles[name], below) {
+				fmt.Fprintf(s.Err, "note: the role keeps the keys below, until you revoke --path %s\n", console.Quote(below))
+			}
 			return c.RevokeRole(ctx, name, less)
 		},
 		inV2: func(r *policy.Rules) bool {
 			return asked.anyIn(r.V2.Roles[name], withDirectory([]string{asked.pattern}, nil, r)...)
 		},
 		inV3: func(r *policy.Rules) (commands []v3Command) {
-			// v2's pattern stands for v3's prefix both with and without the first slash.
-			for _, pattern := range []string{asked.pattern, strings.TrimPrefix(asked.pattern, "/")} {
-				if asked.anyIn(r.V3.Roles[name], pattern) {
-					revoke := func(v3 account.Registry) error { return v3.RevokeRole(ctx, name, asked.to(pattern)) }
-					commands = append(commands, v3Command{[]string{"role", "revoke", name, "--path", pattern, asked.flag()}, revoke})
+			for _, inV2 := range withDirectory([]string{asked.pattern}, []string{asked.pattern}, r) {
+				// v2's pattern stands for v3's pattern both with and without the first slash.
+				for _, pattern := range []string{inV2, strings.TrimPrefix(inV2, "/")} {
+					if asked.anyIn(r.V3.Roles[name], pattern) {
+						revoke := func(v3 account.Registry) error { return v3.RevokeRole(ctx, name, asked.to(pattern)) }
+						commands = append(commands, v3Command{[]string{"role", "revoke", name, "--path", pattern, asked.flag()}, revoke})
+					}
 				}
 			}
 			return commands
@@ -273,8 +268,8 @@ func revokeRights(ctx context.Context, s *session.Session, c account.Registry, n
 	}.run(ctx, s, c)
 }
 
-// withDirectory adds v2's directory /P to a revocation of /P/*. `pando cert` and `pando auth import`
-// grant both for one prefix, a listing of /P shows its values, and a TTL on /P would remove them.
+// withDirectory adds /P to a revocation of /P/*. `pando cert` and `pando auth import`
+// grant both for one path, a listing of /P shows its values, and a TTL on /P would remove them.
 // Without --init, a role that lacks the same right to /P/* keeps /P, which another grant has given.
 func withDirectory(revoked, held []string, r *policy.Rules) []string {
 	all := slices.Clone(revoked)

@@ -184,7 +184,7 @@ func adminCommands() []*command {
 		{name: "auth who", words: "KEY", about: "show who can read or write a key, in both APIs", define: noFlags(admincmd.AuthWho), plain: true, long: true,
 			example: "pando auth who /prod/db/url"},
 		{name: "auth export", about: "print the users and roles of both APIs as one file", define: noFlags(admincmd.AuthExport), plain: true, long: true,
-			example: "pando auth export > access.yaml"},
+			example: "pando auth export"},
 		{name: "auth import", words: "FILE", about: "make users and roles what such a file says", define: admincmd.AuthImport, plain: true, long: true,
 			rules:   []rule{needs("--prune", "--force")},
 			example: "pando auth import --dry-run --prune access.yaml\npando auth import --prune access.yaml"},

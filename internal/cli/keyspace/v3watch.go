@@ -136,7 +136,7 @@ func (f *follower) locate(ctx context.Context) (span, *reader, error) {
 	if _, err = r.count(ctx, spans[1]); err == nil && f.cluster == 0 {
 		if _, selfErr := r.probe(ctx, span{from: f.key}); selfErr == nil {
 			f.v.warn("watching only keys that begin with " + Printable(spans[1].from) +
-				": this user may not read more")
+				": the key itself needs a watch of its own, because this user may not read its neighbours")
 		}
 	}
 	return spans[1], r, err

@@ -22,13 +22,16 @@ import (
 	"pando/internal/host/fsys"
 	"pando/internal/security/auth"
 	"pando/internal/security/ca"
+	"pando/internal/security/policy"
 )
 
 // CertHelp explains `pando cert`.
 const CertHelp = `Writes ca.crt, NAME.crt and NAME.key into the directory --out, and makes NAME a
-user of both APIs who may use the keys with the given prefixes. The name root
-may do everything. Run it on any member of a cluster that began with --init, or
-elsewhere with --endpoints and a root's certificate.
+user of both APIs who may use the given paths. The name root may do everything.
+Run it on any member of a cluster that began with --init, or elsewhere with
+--endpoints and a root's certificate.
+
+The path /app is that key and all keys below it. '/app*' also covers /apple.
 
 Run it again for a new certificate. Earlier certificates stay valid, and the
 rights stay as they are, unless --allow or --allow-read replaces all rights of
@@ -44,8 +47,8 @@ else. Run it once the program uses its new certificate.`
 // certRequest is `pando cert NAME`.
 type certRequest struct {
 	out       string
-	allow     prefixes
-	allowRead prefixes
+	allow     paths
+	allowRead paths
 	ttl       ttl
 	newKey    func() (crypto.Signer, error)
 }
@@ -55,13 +58,13 @@ func Cert(f *flags.Set) session.Action {
 	r := &certRequest{ttl: ttlOf(5 * 365 * 24 * time.Hour), newKey: ca.NewKey}
 	f.StringVar(&r.out, "out", "", "`Directory` for the files, created if missing. - prints one PEM file that can stand for each.")
 	f.Func("key-type", "`Type` of the key: ecdsa, or rsa for old clients. Default: ecdsa.", r.setKeyType)
-	f.Repeatable("allow", "`Prefix` of the keys to read, write and lock, such as /service/. May be repeated.", r.allow.add)
-	f.Repeatable("allow-read", "`Prefix` of the keys to read only. May be repeated.", r.allowRead.add)
+	f.Repeatable("allow", "`Path` of the keys to read, write and lock, such as /service/. May be repeated.", r.allow.add)
+	f.Repeatable("allow-read", "`Path` of the keys to read only. May be repeated.", r.allowRead.add)
 	f.Var(&r.ttl, "ttl", "`Time` after which the certificate expires.")
 	issue := onCluster(f, r.issue, "NAME")
 	return func(ctx context.Context, s *session.Session, words []string) error {
 		if r.out == "" {
-			return exit.BadLine(errors.New("usage: pando cert NAME --out DIR [--allow PREFIX]..., " +
+			return exit.BadLine(errors.New("usage: pando cert NAME --out DIR [--allow PATH]..., " +
 				"pando cert list, or pando cert revoke NAME"))
 		}
 		return issue(ctx, s, words)
@@ -140,20 +143,19 @@ func (r *certRequest) setKeyType(text string) error {
 	return nil
 }
 
-// prefixes are the values of a repeated flag.
-type prefixes []string
+// paths are the values of a repeated flag.
+type paths []string
 
-// add takes a star at the end for what v2's patterns mean by it.
-func (p *prefixes) add(text string) error {
+func (p *paths) add(text string) error {
 	switch {
 	case text == "": // as from an unset shell variable
 		return errors.New("it is empty; write '*' for all keys")
 	case !utf8.ValidString(text):
 		return errors.New("it has to be UTF-8")
 	case strings.Contains(text, ",/"):
-		return errors.New("give the flag once for each prefix")
+		return errors.New("give the flag once for each path")
 	}
-	*p = append(*p, strings.TrimSuffix(text, "*"))
+	*p = append(*p, text)
 	return nil
 }
 
@@ -175,38 +177,23 @@ func (r *certRequest) issue(ctx context.Context, s *session.Session, m enroll.Ce
 	if err != nil {
 		return err
 	}
-	asked := enroll.CertificateRequest{PublicKey: public, Allow: r.allow, AllowRead: r.allowRead, TTL: enroll.Seconds(r.ttl.duration())}
+	asked := enroll.CertificateRequest{PublicKey: public, TTL: enroll.Seconds(r.ttl.duration())}
+	asked.Allow, asked.Keys = policy.SplitPaths(r.allow)
+	asked.AllowRead, asked.ReadKeys = policy.SplitPaths(r.allowRead)
 	c, err := change(ctx, func(ctx context.Context) (enroll.Certificate, error) { return m.Issue(ctx, name, asked) })
 	if err != nil {
 		return err
 	}
-	for _, prefix := range r.allowRead {
-		if !slices.Contains(c.AllowRead, prefix) && !slices.Contains(r.allow, prefix) {
-			return errors.New("the member runs a release before 1.5.0, and has ignored --allow-read. " +
-				"Upgrade the member, and repeat the command")
-		}
-	}
-	if err := cmp.Or(r.deliver(s, c, ca.EncodeKey(key)), s.Flush()); err != nil {
-		return err
-	}
-	for _, prefix := range slices.Concat(r.allow, r.allowRead) {
-		if strings.HasPrefix(prefix, "/") && !strings.HasSuffix(prefix, "/") {
-			fmt.Fprintf(s.Err, "note: the prefix %[1]s also covers %[1]s2; %[1]s/ would be the directory alone\n", prefix)
-		}
-	}
-	return nil
+	return cmp.Or(r.deliver(s, c, ca.EncodeKey(key)), s.Flush())
 }
 
 // deliver prints the files, or writes them durably.
 func (r *certRequest) deliver(s *session.Session, c enroll.Certificate, key []byte) error {
-	report := console.Object{"name": c.Name, "allow": console.JSONList(c.Allow), "expires": c.Expires}
+	report := console.Object{"name": c.Name, "allow": console.JSONList(c.Allow), "rights": c.Rights, "expires": c.Expires}
 	if c.AllowRead != nil {
 		report["allowRead"] = c.AllowRead
 	}
-	if c.Rights != nil {
-		report["rights"] = c.Rights
-	}
-	about := fmt.Sprintf("%s %s; the certificate expires %s", c.Name, abilities(c.Holder), c.Expires.Format(time.RFC3339))
+	about := fmt.Sprintf("%s %s; the certificate expires %s", c.Name, abilities(c.Rights), c.Expires.Format(time.RFC3339))
 	if r.out == "-" {
 		report["ca"], report["cert"], report["key"] = c.CA, c.Certificate, string(key)
 		return s.Format.Print(s.Out, report, func() error { // the holder's certificate has to be the first
@@ -243,23 +230,15 @@ func (r *certRequest) prepareDir() error {
 	return fsys.Writable(r.out)
 }
 
-// abilities is rights with a verb.
-func abilities(h enroll.Holder) string {
-	switch r := h.Rights; {
-	case r == nil, r.Read != nil, r.V2 != nil, r.V3 != nil:
-		return "may use " + rights(h)
+// abilities says which keys a holder reaches, with a verb.
+func abilities(r policy.Summary) string {
+	switch {
+	case r.Read != nil, r.V2 != nil, r.V3 != nil:
+		return "may use " + r.Text
 	case len(r.Roles)+len(r.Everything) == 0:
 		return "reads and writes nothing (see --allow)"
 	}
-	return "reads and writes " + rights(h)
-}
-
-// rights says which keys a holder reaches.
-func rights(h enroll.Holder) string {
-	if h.Rights == nil {
-		return "what its roles allow (a member of 1.14.0 or later shows that)"
-	}
-	return h.Rights.Text
+	return "reads and writes " + r.Text
 }
 
 func listHolders(ctx context.Context, s *session.Session, m enroll.Certificates, _ []string) error {
@@ -274,7 +253,7 @@ func listHolders(ctx context.Context, s *session.Session, m enroll.Certificates,
 			if h.Ended {
 				state = "needs a new certificate"
 			}
-			fmt.Fprintf(table, "%s\t%s\t%s\n", h.Name, state, rights(h))
+			fmt.Fprintf(table, "%s\t%s\t%s\n", h.Name, state, h.Rights.Text)
 		}
 		return table.Flush()
 	})

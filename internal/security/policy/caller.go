@@ -78,7 +78,7 @@ func (c *rootCheck) decide(ctx context.Context) error {
 		}
 		err := c.o.Guard.Allow(ctx, v, need, who, auth.Want{})
 		if errors.Is(err, auth.ErrDenied) {
-			return refuse(http.StatusForbidden, "the file changes %s, which needs the login of a root of %s", api, apiOfRoot(need))
+			return c.refusal(api, need)
 		}
 		if err != nil {
 			return err
@@ -88,9 +88,13 @@ func (c *rootCheck) decide(ctx context.Context) error {
 	return nil
 }
 
-func apiOfRoot(need access.Need) API {
+func (c *rootCheck) refusal(api API, need access.Need) error {
+	root, advice := V3, ""
 	if need == access.RootV2 {
-		return V2
+		root = V2
 	}
-	return V3
+	if len(c.apis) > 1 {
+		advice = ". The file changes both APIs, so one login has to be a root in both, with the same password"
+	}
+	return refuse(http.StatusForbidden, "the file changes %s, which needs the login of a root of %s%s", api, root, advice)
 }

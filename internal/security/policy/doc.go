@@ -5,6 +5,7 @@
 //
 //	service.go  what the package needs of a member
 //	pattern.go  the keys that a role reaches, in each API's terms
+//	path.go     the paths that name keys in both APIs
 //	rules.go    one reading of both APIs, and the summary of a user's rights
 //	who.go      the clients that can read or write a key
 //	file.go     the file, its form in JSON, and its checks

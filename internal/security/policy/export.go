@@ -123,24 +123,27 @@ func (r *Rules) roleEntry(name string) Role {
 func (r *Rules) withSections(entry Role, name string) Role {
 	for _, api := range r.inUse() {
 		if grants, exists := r.of(api).Roles[name]; exists {
-			entry.setSection(api, grants.minus(entry.prefixesIn(api, name)))
+			entry.setSection(api, grants.minus(entry.pathsIn(api, name)))
 		}
 	}
 	return entry
 }
 
-// shorten returns the entry for a role's rights in some APIs. What they all allow becomes prefixes.
+// shorten returns the entry for a role's rights in some APIs. What they all allow becomes paths.
 func shorten(grants map[API]Grants) (entry Role) {
-	for _, prefix := range prefixCandidates(grants) {
-		switch one := []string{prefix}; {
-		case allAllow(grants, one, nil):
-			entry.ReadWrite = append(entry.ReadWrite, prefix)
-		case allAllow(grants, nil, one):
-			entry.Read = append(entry.Read, prefix)
+	writes := func(path string) bool { return allAllow(grants, []string{path}, nil) }
+	reads := func(path string) bool { return allAllow(grants, nil, []string{path}) }
+	for _, paths := range pathCandidates(grants) {
+		if i := slices.IndexFunc(paths, writes); i >= 0 {
+			entry.ReadWrite = append(entry.ReadWrite, paths[i])
+		} else if i := slices.IndexFunc(paths, reads); i >= 0 {
+			entry.Read = append(entry.Read, paths[i])
 		}
 	}
+	slices.Sort(entry.ReadWrite)
+	slices.Sort(entry.Read)
 	for api, has := range grants {
-		common := prefixGrants(api, entry.ReadWrite, entry.Read).plus(Grants{})
+		common := pathGrants(api, entry.ReadWrite, entry.Read).plus(Grants{})
 		if rest := has.minus(common); !rest.isEmpty() {
 			entry.setSection(api, rest)
 		}
@@ -148,8 +151,9 @@ func shorten(grants map[API]Grants) (entry Role) {
 	return entry
 }
 
-// prefixCandidates takes the prefixes from v3 if it can, because v2 has put a slash before each prefix.
-func prefixCandidates(grants map[API]Grants) (prefixes []string) {
+// pathCandidates returns the paths that could stand for each prefix. It takes the prefixes from v3 if
+// it can, because v2 has put a slash before each prefix.
+func pathCandidates(grants map[API]Grants) (all [][]string) {
 	source, hasV3 := grants[V3]
 	if !hasV3 {
 		source = grants[V2]
@@ -157,16 +161,21 @@ func prefixCandidates(grants map[API]Grants) (prefixes []string) {
 	for _, p := range source.Read {
 		_, _, isRange := p.Pair()
 		prefix, starred := strings.CutSuffix(string(p), "*")
-		if starred && !isRange && checkPrefix(prefix) == nil {
-			prefixes = append(prefixes, prefix)
+		if !starred || isRange || prefix == "" {
+			continue
 		}
+		paths := pathsWith(prefix)
+		if !hasV3 { // the wider path would give one more key once v3 is in use
+			paths = paths[len(paths)-1:]
+		}
+		all = append(all, paths)
 	}
-	return sortedSet(prefixes)
+	return all
 }
 
 func allAllow(grants map[API]Grants, writable, readOnly []string) bool {
 	for api, has := range grants {
-		if !prefixGrants(api, writable, readOnly).minus(has).isEmpty() {
+		if !pathGrants(api, writable, readOnly).minus(has).isEmpty() {
 			return false
 		}
 	}

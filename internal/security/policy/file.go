@@ -37,7 +37,7 @@ type File struct {
 
 // Role is a role's entry in a file.
 type Role struct {
-	// ReadWrite and Read are prefixes of keys, in both APIs.
+	// ReadWrite and Read are paths, which count in both APIs.
 	ReadWrite []string `json:"readwrite,omitempty"`
 	Read      []string `json:"read,omitempty"`
 	// V2 and V3 are further rights in one API. An empty section says that the role exists there.
@@ -45,14 +45,17 @@ type Role struct {
 	V3 *Grants `json:"v3,omitempty"`
 }
 
-// RoleOf returns the role that has some prefixes in both APIs. The empty prefix stands for all keys.
+// RoleOf returns the role that has some paths in both APIs.
 func RoleOf(writable, readOnly []string) Role {
 	grants := map[API]Grants{}
 	for _, api := range bothAPIs {
-		grants[api] = prefixGrants(api, writable, readOnly).plus(Grants{})
+		grants[api] = pathGrants(api, writable, readOnly).plus(Grants{})
 	}
 	return shorten(grants)
 }
+
+// CertificateRole returns the name of the role in which `pando cert` keeps a user's paths.
+func CertificateRole(user string) string { return "cert-" + user }
 
 func (r *Role) sectionOf(api API) **Grants {
 	if api == V2 {
@@ -76,12 +79,12 @@ func (r *Role) section(api API) Grants {
 // section means v3's role guest, which is an ordinary role.
 func isCommonIn(api API, name string) bool { return api == V2 || name != auth.GuestName }
 
-// prefixesIn returns what the prefixes of the role of that name allow in one API.
-func (r *Role) prefixesIn(api API, name string) Grants {
+// pathsIn returns what the paths of the role of that name allow in one API.
+func (r *Role) pathsIn(api API, name string) Grants {
 	if !isCommonIn(api, name) {
 		return Grants{}
 	}
-	return prefixGrants(api, r.ReadWrite, r.Read).plus(Grants{})
+	return pathGrants(api, r.ReadWrite, r.Read).plus(Grants{})
 }
 
 // grantsIn returns all that the role of that name allows in one API.
@@ -90,13 +93,13 @@ func (r *Role) grantsIn(api API, name string) Grants {
 	if api == V3 {
 		g = Grants{shortest(g.Read), shortest(g.Write)}
 	}
-	return g.plus(r.prefixesIn(api, name))
+	return g.plus(r.pathsIn(api, name))
 }
 
 // existsIn reports whether the entry creates the role of that name in an API.
 func (r *Role) existsIn(api API, name string) bool {
-	hasPrefixes, hasSections := len(r.ReadWrite)+len(r.Read) > 0, r.V2 != nil || r.V3 != nil
-	meansBoth := hasPrefixes || !hasSections
+	hasPaths, hasSections := len(r.ReadWrite)+len(r.Read) > 0, r.V2 != nil || r.V3 != nil
+	meansBoth := hasPaths || !hasSections
 	return r.hasSection(api) || (meansBoth && isCommonIn(api, name))
 }
 
@@ -239,10 +242,8 @@ func checkRole(name string, r Role) error {
 	if err := checkEntryName(name); err != nil {
 		return err
 	}
-	for _, prefix := range slices.Concat(r.ReadWrite, r.Read) {
-		if err := checkPrefix(prefix); err != nil {
-			return err
-		}
+	if slices.Contains(r.ReadWrite, "") || slices.Contains(r.Read, "") {
+		return errors.New("a path is empty. Write / for all keys that begin with a slash")
 	}
 	for _, api := range bothAPIs {
 		g := r.section(api)
@@ -251,16 +252,6 @@ func checkRole(name string, r Role) error {
 				return err
 			}
 		}
-	}
-	return nil
-}
-
-func checkPrefix(prefix string) error {
-	switch {
-	case prefix == "":
-		return errors.New("a prefix is empty. Write / for all keys that begin with a slash")
-	case strings.HasSuffix(prefix, "*"):
-		return fmt.Errorf("the prefix %s ends with a star. Omit the star, because a prefix covers all keys that begin with it", Word(prefix))
 	}
 	return nil
 }

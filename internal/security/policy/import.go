@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/status"
@@ -16,7 +17,7 @@ import (
 type ImportOptions struct {
 	// DryRun makes all checks, and no change.
 	DryRun bool
-	// Prune removes the users and roles that the file does not name.
+	// Prune removes the users and roles that the file does not name, except those of `pando cert`.
 	Prune bool
 	// Force lets Prune remove more than half of the users.
 	Force bool
@@ -35,7 +36,7 @@ type ImportOptions struct {
 // Result is what an import has changed, or would change.
 type Result struct {
 	Changes []Change `json:"changes"`
-	// Notes name the parts of the file that were left out.
+	// Notes name the parts of the file that were left out, and the users that Prune has left.
 	Notes []string `json:"notes"`
 }
 
@@ -60,6 +61,9 @@ func (s *Service) Import(ctx context.Context, f File, o ImportOptions) (Result, 
 		return Result{}, err
 	}
 	result := Result{Changes: []Change{}, Notes: notesOnLeftOut(rules, &f)}
+	if spared := sparedByPrune(rules, &f); o.Prune && spared != nil {
+		result.Notes = append(result.Notes, "--prune keeps the users of `pando cert`, which `pando user remove` removes: "+strings.Join(spared, ", "))
+	}
 	for _, step := range steps {
 		result.Changes = append(result.Changes, step.changes()...)
 	}

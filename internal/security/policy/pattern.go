@@ -120,30 +120,6 @@ func (g Grants) minus(other Grants) Grants {
 	return Grants{without(g.Read, other.Read), without(g.Write, other.Write)}
 }
 
-// prefixGrants returns what prefixes allow in one API, unsorted.
-func prefixGrants(api API, writable, readOnly []string) Grants {
-	write := prefixPatterns(api, writable)
-	return Grants{Read: slices.Concat(write, prefixPatterns(api, readOnly)), Write: write}
-}
-
-// prefixPatterns says prefixes in the terms of one API. All keys of v2 begin with a slash, and the name
-// of a directory does not end with a slash.
-func prefixPatterns(api API, prefixes []string) (all []Pattern) {
-	for _, prefix := range prefixes {
-		if api == V3 {
-			all = append(all, prefixRange(prefix).pattern())
-			continue
-		}
-		prefix = "/" + strings.TrimPrefix(prefix, "/")
-		all = append(all, Pattern(prefix+"*"))
-		dir, isDir := strings.CutSuffix(prefix, "/")
-		if isDir && dir != "" && !strings.HasSuffix(dir, "*") {
-			all = append(all, Pattern(dir))
-		}
-	}
-	return all
-}
-
 // grantsOfV3 returns what the permissions of a role allow. etcd can store a range twice.
 func grantsOfV3(permissions []*authpb.Permission) Grants {
 	var g Grants

@@ -85,8 +85,9 @@ func (s *step) changes() (all []Change) {
 
 // plan returns the steps from the rules to a file, in the order in which they have to run.
 func plan(r *Rules, f *File, o *ImportOptions) (steps []step, err error) {
+	spared := sparedByPrune(r, f)
 	for _, api := range r.inUse() {
-		p := planner{api: api, has: r.of(api), file: f, o: o, roleAfter: map[string]bool{}}
+		p := planner{api: api, has: r.of(api), file: f, o: o, spared: spared, roleAfter: map[string]bool{}}
 		if err := p.planRoles(); err != nil {
 			return nil, err
 		}
@@ -101,12 +102,31 @@ func plan(r *Rules, f *File, o *ImportOptions) (steps []step, err error) {
 	return steps, nil
 }
 
+// sparedByPrune returns the sorted users who have their certificates and their role from `pando cert`,
+// unless the file names the user or that role. Such a program needs no file, and the removal of its
+// user could not be undone.
+func sparedByPrune(r *Rules, f *File) (users []string) {
+	for _, name := range sortedSet(r.Holders) {
+		role := CertificateRole(name)
+		_, namesUser := f.Users[name]
+		_, namesRole := f.Roles[role]
+		if namesUser || namesRole {
+			continue
+		}
+		if contains(r.V2.Users[name], role) || contains(r.V3.Users[name], role) {
+			users = append(users, name)
+		}
+	}
+	return users
+}
+
 // planner finds the steps of one API.
 type planner struct {
 	api       API
 	has       *Accounts
 	file      *File
 	o         *ImportOptions
+	spared    []string        // see sparedByPrune
 	roleAfter map[string]bool // whether a role exists after the import; false for a removed role
 	steps     []step
 }
@@ -117,11 +137,15 @@ func (p *planner) add(s step) {
 }
 
 func (p *planner) planRoles() error {
+	sparedRoles := map[string]bool{}
+	for _, user := range p.spared {
+		sparedRoles[CertificateRole(user)] = true
+	}
 	for name, has := range p.has.Roles {
 		_, named := p.file.Roles[name]
-		stays := named || !(p.o.Prune || slices.Contains(p.o.RemoveRoles, name))
+		pruned := p.o.Prune && !named && !sparedRoles[name]
 		switch {
-		case stays:
+		case !pruned && !slices.Contains(p.o.RemoveRoles, name):
 			p.roleAfter[name] = true
 		case p.api == V2 && name == auth.GuestName: // etcd's route would create it again with all rights
 			p.roleAfter[name] = true
@@ -180,6 +204,9 @@ func (p *planner) planUsers() error {
 		_, named := p.file.Users[name]
 		switch {
 		case named, name == auth.RootName:
+		case p.o.Prune && contains(p.spared, name):
+			isOther := func(role string) bool { return role != CertificateRole(name) }
+			p.changeRoles(name, has, slices.DeleteFunc(slices.Clone(has), isOther))
 		case p.o.Prune:
 			p.add(step{action: removeUser, name: name})
 		default:

@@ -142,7 +142,7 @@ func (r *Rules) Summary(user string) Summary {
 	slices.Sort(s.Roles)
 	s.Roles = slices.Compact(s.Roles)
 	s.Role = shorten(limited)
-	if len(s.Everything) > 0 { // a prefix would mean both APIs
+	if len(s.Everything) > 0 { // a path would mean both APIs
 		s.Role = Role{}
 		for api, grants := range limited {
 			s.setSection(api, grants)
@@ -176,11 +176,11 @@ func (s *Summary) describe(unlimited bool) string {
 	for _, api := range s.Everything {
 		parts = append(parts, string(api)+" everything")
 	}
-	for _, prefix := range s.ReadWrite {
-		parts = append(parts, Word(prefix+"*"))
+	for _, path := range s.ReadWrite {
+		parts = append(parts, describePath(path))
 	}
-	for _, prefix := range s.Read {
-		parts = append(parts, Word(prefix+"*")+" (read-only)")
+	for _, path := range s.Read {
+		parts = append(parts, describePath(path)+" (read-only)")
 	}
 	for _, api := range bothAPIs {
 		parts = append(parts, describeGrants(api, s.section(api))...)
@@ -189,6 +189,14 @@ func (s *Summary) describe(unlimited bool) string {
 		return "nothing"
 	}
 	return strings.Join(parts, ", ")
+}
+
+// describePath writes /app/ as /app/*, which means the same.
+func describePath(path string) string {
+	if strings.HasSuffix(path, "/") {
+		path += "*"
+	}
+	return Word(path)
 }
 
 func describeGrants(api API, g Grants) (parts []string) {

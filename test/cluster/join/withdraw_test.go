@@ -9,7 +9,6 @@ import (
 
 	"pando/test/harness/managed"
 	"pando/test/harness/must"
-	"pando/test/harness/server"
 )
 
 func TestCommandsTakeAccessAwayInBothAPIs(t *testing.T) {
@@ -22,12 +21,12 @@ func TestCommandsTakeAccessAwayInBothAPIs(t *testing.T) {
 		"role revoke cert-bob --path /shop/* --write",
 		"user remove bob",
 	} {
-		// 1.13.0 and etcdctl change only v2. The command then has to finish the job.
+		// etcdctl changes only v2. The command then has to finish the job.
 		for _, before := range []string{"", "etcdctl " + line} {
 			if before == "etcdctl user remove bob" {
 				continue
 			}
-			bob := clientOf(t, certify(t, m, "bob", "--allow", "/shop/"), "bob")
+			bob := clientOf(t, certify(t, m, "bob", "--allow", "/shop"), "bob")
 			writes(t, bob, m, "/shop/k")
 			if before != "" {
 				m.Pando(t, strings.Fields(before)...)
@@ -38,6 +37,7 @@ func TestCommandsTakeAccessAwayInBothAPIs(t *testing.T) {
 				{http.MethodPut, "/v2/keys/shop/k", "value=1"},
 				{http.MethodPut, "/v2/keys/shop", "dir=true&prevExist=true&ttl=100"},
 				{http.MethodPost, "/v3/kv/put", putV3("/shop/k")},
+				{http.MethodPost, "/v3/kv/put", putV3("/shop")},
 			} {
 				if status, _ := send(bob, r[0], m.Endpoint+r[1], r[2]); status/100 == 2 {
 					t.Errorf("after %q and %q, bob may still %s", before, line, r)
@@ -80,17 +80,4 @@ func TestPasswordChangesInBothAPIs(t *testing.T) {
 	root := managed.HTTP(t, m.Root(t))
 	expect(t, http.StatusUnauthorized, root, http.MethodGet, m.Endpoint+"/v2/snapshot", "", "Authorization", "Basic cm9vdDpvbGQ=")
 	expect(t, http.StatusOK, root, http.MethodPost, m.Endpoint+"/v3/auth/authenticate", `{"name":"root","password":"new"}`)
-}
-
-func TestCommandsSayWhatAnOlderMemberLeaves(t *testing.T) {
-	t.Parallel()
-	m := managed.Launch(t, server.Options{Binary: server.Release(t, "1.13.0"), Name: "a", Bootstrap: []string{"--init"}})
-	m.Await(t)
-	bob := clientOf(t, certify(t, m, "bob", "--allow", "/shop/"), "bob")
-	fails(t, m, "needs Pando 1.14.0", "cert", "revoke", "bob", "--older")
-	writes(t, bob, m, "/shop/k")
-	fails(t, m, "pando cert revoke", "user", "remove", "bob")
-	if got := m.Pando(t, "user", "list"); got != "root\n" {
-		t.Errorf("user list: %q", got)
-	}
 }

@@ -137,6 +137,10 @@ func (r *root) addOddRoleV3(role, key string, isPrefix bool, kind authpb.Permiss
 	_, _ = r.auth.RoleAdd(r.context(), &pb.AuthRoleAddRequest{Name: role})
 	p := &authpb.Permission{PermType: kind, Key: []byte(key), RangeEnd: []byte(end)}
 	_, _ = r.auth.RoleGrantPermission(r.context(), &pb.AuthRoleGrantPermissionRequest{Name: role, Perm: p})
+	if dir, isDir := strings.CutSuffix(key, "/"); isDir && r.oneIn(2) { // with the prefix, this is the path dir
+		p = &authpb.Permission{PermType: pick(r.dice, kind, authpb.Permission_READ), Key: []byte(dir)}
+		_, _ = r.auth.RoleGrantPermission(r.context(), &pb.AuthRoleGrantPermissionRequest{Name: role, Perm: p})
+	}
 }
 
 func (r *root) addOddUser(apis []api, name, role string) {

@@ -39,8 +39,8 @@ func TestTheExampleOfTheReference(t *testing.T) {
 	t.Parallel()
 	s, text := startLocked(t, "--self"), exampleFile(t)
 	file := clitest.Saved(t, text)
-	clitest.Says(t, 1, clitest.At(s.Endpoint, "-u root:two auth import "+file), "changes v3", "a root of v3")
-	clitest.Says(t, 1, clitest.At(s.Endpoint, "-u root:three auth import "+file), "changes v2", "a root of v2")
+	clitest.Says(t, 1, clitest.At(s.Endpoint, "-u root:two auth import "+file), "changes v3", "a root of v3", "the same password")
+	clitest.Says(t, 1, clitest.At(s.Endpoint, "-u root:three auth import "+file), "changes v2", "a root of v2", "the same password")
 	clitest.Run(t, s, "-u root:two set /_self/10.0.0.7/db /prod/db")
 	server.Send(t, "PUT", s.Endpoint+"/v2/auth/users/root", `{"user":"root","password":"three"}`, "Authorization", server.BasicAuth("root:two"))
 
@@ -103,7 +103,7 @@ func TestAnImportKeepsItsCaller(t *testing.T) {
 	clitest.Says(t, 1, as("ci", "auth import --prune --force "+clitest.Saved(t, "users: {app: []}")), "would remove ci")
 	clitest.Says(t, 0, as("app", "set /app/k v"), "v")
 
-	clitest.Says(t, 0, as("ci", "auth import --prune "+clitest.Saved(t, "users: {ci: [root]}")), "- v2 user app\n", "- v3 user app\n")
+	clitest.Says(t, 0, as("ci", "auth import --prune "+clitest.Saved(t, "roles: {cert-app: {}}\nusers: {ci: [root]}")), "- v2 user app\n", "- v3 user app\n")
 	m.Pando(t, "auth", "import", clitest.Saved(t, "users: {app: [root]}"))
 	if out, status := server.TryPando(t, as("app", "get /app/k")...); status == 0 {
 		t.Errorf("a pruned holder's certificate has the rights of the next user of its name: %s", out)
@@ -171,17 +171,18 @@ func TestBadFilesAreRefused(t *testing.T) {
 	before := clitest.Run(t, s, "auth export")
 	const good = "roles:\n  ok: {read: [/a/]}\n"
 	for text, want := range map[string]string{
-		"":                                                "nothing in it",
-		good + "  ok: {}\n":                               `line 3: "ok" is given twice (line 2)`,
-		good + "  r: {write: [/a/]}\n":                    `line 3: the role r has the unknown field "write"`,
-		good + "  r: {read: /a/}\n":                       "line 3: read needs a list",
-		good + "  r: {read: [/a/*]}\n":                    "line 3: role r: the prefix /a/* ends with a star",
-		good + "  root: {}\n":                             "line 3: role root: a file cannot change root",
-		good + "users:\n  - ann\n":                        "line 3: users has to have a line NAME",
-		good + "users:\n  ann:\n":                         "line 4: ann needs a list",
-		good + "users:\n  ann: [okay]\n":                  "user ann: the role okay is neither in the file nor in v2",
-		good + "---\nusers: {}\n":                         "a second document",
-		good + "#" + strings.Repeat("x", policy.MaxBytes): "at most 8 MiB",
+		"":                             "nothing in it",
+		good + "  ok: {}\n":            `line 3: "ok" is given twice (line 2)`,
+		good + "  r: {write: [/a/]}\n": `line 3: the role r has the unknown field "write"`,
+		good + "  r: {read: /a/}\n":    "line 3: read needs a list",
+		good + "  r: {read: ['']}\n":   "line 3: role r: a path is empty",
+		good + "  r:\n    read:\n      - /a/\n        /b/\n": `line 5: "/a/ /b/" would be one path`,
+		good + "  root: {}\n":                                "line 3: role root: a file cannot change root",
+		good + "users:\n  - ann\n":                           "line 3: users has to have a line NAME",
+		good + "users:\n  ann:\n":                            "line 4: ann needs a list",
+		good + "users:\n  ann: [okay]\n":                     "user ann: the role okay is neither in the file nor in v2",
+		good + "---\nusers: {}\n":                            "a second document",
+		good + "#" + strings.Repeat("x", policy.MaxBytes):    "at most 8 MiB",
 		"roles: {a: {read: [&x " + strings.Repeat("x", 30_000) + strings.Repeat(", *x", 300) + "]}}": "at most 8 MiB",
 	} {
 		clitest.Says(t, 1, clitest.At(s.Endpoint, "auth import "+clitest.Saved(t, text)), want)
@@ -203,22 +204,12 @@ func TestBadFilesAreRefused(t *testing.T) {
 	wantOutput(t, clitest.Run(t, s, "auth export"), before)
 }
 
-func TestOtherServersLackTheRoute(t *testing.T) {
+func TestEtcdLacksTheRoute(t *testing.T) {
 	need.Long(t)
+	need.Test(t, need.Program("etcd"))
 	t.Parallel()
-	file := clitest.Saved(t, exampleFile(t))
-	for name, binary := range map[string]func(*testing.T) string{
-		"etcd": func(t *testing.T) string {
-			need.Test(t, need.Program("etcd"))
-			return "etcd"
-		},
-		"1.13.0": func(t *testing.T) string { return server.Release(t, "1.13.0") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := server.Start(t, server.Options{Binary: binary(t)})
-			for _, line := range []string{"auth who /k", "auth export", "auth import " + file} {
-				clitest.Says(t, 1, clitest.At(s.Endpoint, line), "needs a member that runs Pando 1.14 or later")
-			}
-		})
+	s, file := server.Start(t, server.Options{Binary: "etcd"}), clitest.Saved(t, exampleFile(t))
+	for _, line := range []string{"auth who /k", "auth export", "auth import " + file} {
+		clitest.Says(t, 1, clitest.At(s.Endpoint, line), "needs a member that runs Pando 1.14 or later")
 	}
 }

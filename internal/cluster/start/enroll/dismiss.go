@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/security/auth"
+	"pando/internal/security/policy"
 	"pando/store"
 )
 
@@ -98,7 +99,7 @@ func (s *Service) wasRemoved(v *store.View, name string) bool {
 	if _, missing := s.o.V2.User(v, name); missing != nil {
 		return true
 	}
-	return !s.o.V3.HasUser(name) && s.o.V3.HasRole(roleOf(name))
+	return !s.o.V3.HasUser(name) && s.o.V3.HasRole(policy.CertificateRole(name))
 }
 
 func (s *Service) hasBothUsers(v *store.View, name string) bool {

@@ -27,7 +27,7 @@ type Holder struct {
 	Name string `json:"name"`
 	// Generation is that of the newest certificate. The type generation says which others are valid.
 	Generation string    `json:"generation"`
-	Allow      []string  `json:"allow"`   // prefixes of keys
+	Allow      []string  `json:"allow"`   // paths, as in package policy
 	Expires    time.Time `json:"expires"` // of the newest certificate
 	// Adopted says that the user existed before, and may have further roles.
 	Adopted bool `json:"adopted,omitempty"`
@@ -38,7 +38,7 @@ type Holder struct {
 	Issuer string   `json:"issuer,omitempty"` // the fingerprint of the CA that signed the newest
 	// Ended says that the user needs a new certificate: the CA is new, or a caller's were revoked.
 	Ended bool `json:"ended,omitempty"`
-	// AllowRead are prefixes of keys that it may only read. Releases before 1.5.0 drop them.
+	// AllowRead are the paths that it may only read. Releases before 1.5.0 drop them.
 	AllowRead []string `json:"allowRead,omitempty"`
 	// TTL is the lifetime of the newest certificate, in seconds. Releases before 1.6.0 drop it.
 	TTL int64 `json:"ttl,omitempty"`
@@ -53,15 +53,18 @@ type Holder struct {
 	LastExpires time.Time `json:"lastExpires,omitzero"`
 
 	// Rights are what the certificates allow now. Only responses have them.
-	Rights *policy.Summary `json:"rights,omitempty"`
+	Rights policy.Summary `json:"rights,omitzero"`
 }
 
 // CertificateRequest asks for a certificate.
 type CertificateRequest struct {
 	PublicKey []byte `json:"publicKey"` // PKIX, in DER
-	// Allow and AllowRead together replace the rights of the holder's role, unless both are empty.
+	// Allow and AllowRead are prefixes. Together they replace the rights of the holder's role, unless
+	// both are empty. Keys and ReadKeys complete them to paths, as policy.SplitPaths says.
 	Allow     []string `json:"allow,omitempty"`
 	AllowRead []string `json:"allowRead,omitempty"`
+	Keys      []string `json:"keys,omitempty"`
+	ReadKeys  []string `json:"readKeys,omitempty"`
 	TTL       int64    `json:"ttl"` // seconds
 }
 
@@ -107,7 +110,7 @@ func (r *CertificateRequest) check(name string) error {
 	case name == auth.RootName && r.prefixes() > 0:
 		return refuse(http.StatusBadRequest, "root may do everything: omit --allow and --allow-read, or choose another name")
 	case r.prefixes() > maxPrefixes:
-		return refuse(http.StatusBadRequest, "a certificate can have up to %d prefixes", maxPrefixes)
+		return refuse(http.StatusBadRequest, "a certificate can have up to %d paths", maxPrefixes)
 	}
 	return errors.Join(CheckName(name), checkTTL(r.TTL))
 }
@@ -140,7 +143,8 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 	h.advance(!h.Ended && s.allCount(ctx, v))
 	h.By = slices.Compact(slices.Sorted(slices.Values(append(h.callers(), by.recorded()))))
 	if r.prefixes() > 0 {
-		h.Allow, h.AllowRead = without(r.Allow, nil), without(r.AllowRead, r.Allow)
+		h.Allow = without(policy.JoinPaths(r.Allow, r.Keys), nil)
+		h.AllowRead = without(policy.JoinPaths(r.AllowRead, r.ReadKeys), h.Allow)
 	}
 	lifetime := time.Duration(r.TTL) * time.Second
 	c, err := a.Sign(ca.Request{Kind: ca.Client, Name: name, Generation: h.Generation, Lifetime: lifetime}, key, time.Now())

@@ -24,38 +24,24 @@ type UsersV3 interface {
 // itself stands in the log for the address of a client, where the member changes users.
 const itself = "this member"
 
-// roleOf is the role that has the rights of a holder.
-func roleOf(name string) string { return "cert-" + name }
-
 func (s *Service) hasUser(name string) bool {
 	_, missing := s.o.V2.User(s.o.Member.View(), name)
 	return missing == nil || s.o.V3.HasUser(name)
 }
 
 // grant gives a holder a user in both APIs. That user gets the holder's role if it is new, or if the
-// prefixes are. So a renewal keeps the operator's changes.
-func (s *Service) grant(ctx context.Context, h Holder, newPrefixes bool) error {
+// paths are. So a renewal keeps the operator's changes.
+func (s *Service) grant(ctx context.Context, h Holder, newPaths bool) error {
 	if h.Name == auth.RootName {
 		return nil
 	}
 	f := policy.File{Users: map[string]policy.User{h.Name: {}}}
-	if role := roleOf(h.Name); newPrefixes || !s.hasUser(h.Name) {
-		f.Roles = map[string]policy.Role{role: policy.RoleOf(withLocks(h.Allow), h.AllowRead)}
+	if role := policy.CertificateRole(h.Name); newPaths || !s.hasUser(h.Name) {
+		f.Roles = map[string]policy.Role{role: policy.RoleOf(policy.WithLocks(h.Allow), h.AllowRead)}
 		f.Users[h.Name] = policy.User{Roles: []string{role}}
 	}
 	_, err := s.o.Policy.Import(ctx, f, policy.ImportOptions{KeepRoles: true, CreateUsers: true, From: itself})
 	return err
-}
-
-// withLocks returns some prefixes, and the prefixes of the locks whose names begin with them.
-func withLocks(prefixes []string) []string {
-	all := slices.Clone(prefixes)
-	for _, prefix := range prefixes {
-		if locks := "/_locks/" + strings.TrimPrefix(prefix, "/"); !strings.HasPrefix(locks, prefix) {
-			all = append(all, locks)
-		}
-	}
-	return all
 }
 
 // without returns the distinct elements of all that are not in some.
@@ -66,13 +52,26 @@ func without(all, some []string) []string {
 
 // withRights returns a holder as a response shows it.
 func withRights(h Holder, rules *policy.Rules) Holder {
-	h.Rights = new(rules.Summary(h.Name))
+	h.Rights = rules.Summary(h.Name)
+	role := rules.V3.Roles[policy.CertificateRole(h.Name)]
+	h.Allow, h.AllowRead = withStars(h.Allow, role.Write), withStars(h.AllowRead, role.Read)
 	return h
+}
+
+// withStars adds the star that the records of releases before 1.15.0 omit from a prefix such as /app*.
+func withStars(paths []string, granted []policy.Pattern) []string {
+	paths = slices.Clone(paths)
+	for i, path := range paths {
+		if !strings.HasSuffix(path, "/") && slices.Contains(granted, policy.Pattern(path+"*")) {
+			paths[i] += "*"
+		}
+	}
+	return paths
 }
 
 // withdraw undoes grant. A user that was there before the first certificate stays.
 func (s *Service) withdraw(ctx context.Context, h Holder) error {
-	options := policy.ImportOptions{RemoveRoles: []string{roleOf(h.Name)}, From: itself}
+	options := policy.ImportOptions{RemoveRoles: []string{policy.CertificateRole(h.Name)}, From: itself}
 	if _, err := s.o.Policy.Import(ctx, policy.File{}, options); err != nil || h.Adopted {
 		return err
 	}
