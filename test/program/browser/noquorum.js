@@ -19,6 +19,9 @@ journey({}, async (page, url, others) => {
     await go('cluster');
     await page.getByRole('row', { name: 'unreachable' }).nth(1).waitFor();
     await scene(page, 'no-quorum');
+    await go('access');
+    await sees('The roles and users cannot be read: the cluster has no leader.');
+    await go('cluster');
     await fetch(others + '/resume');
     await page.locator('.leader').waitFor();
     await go(key);

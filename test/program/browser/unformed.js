@@ -7,6 +7,9 @@ journey({}, async (page, url, startPeer) => {
   await page.goto(url + '/ui/#cluster');
   await page.getByRole('group', { name: 'Recent warnings' }).locator('ol').waitFor({ state: 'attached' });
   await page.getByRole('alert').getByText(/leader/).first().waitFor();
+  await page.goto(url + '/ui/#access');
+  await page.getByText('The roles and users cannot be read: the cluster has no leader.').waitFor();
+  await page.goto(url + '/ui/#cluster');
   await fetch(startPeer);
   await page.locator('.leader').waitFor();
   assert.equal(await page.locator('header').count(), 1);

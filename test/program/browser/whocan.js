@@ -30,10 +30,12 @@ journey({}, async (page, url) => {
   const key = '/prod/db/a&b <i>';
   if (!await page.getByRole('dialog').count()) await click('Sign in');
   await signIn('root', 'r');
-  await page.getByLabel('Who can read or write the key').fill(key);
+  await page.getByLabel('Who can read or write the key').fill(` ${key} `);
   await page.keyboard.press('Enter');
   await row(key, /^_ann v2 read role team: listing \/prod\/db/).waitFor();
   await row(key, /^anybody without a password v3 read and write/).waitFor();
+  await page.getByLabel('Who can read or write the key').fill('/another');
+  await page.getByRole('heading', { name: 'Access to ' + key }).waitFor();
   await scene(page, 'who-can');
   await admin.revoke('team', '/prod/db');
   await row(key, /^_ann/).waitFor({ state: 'detached' });
@@ -42,8 +44,11 @@ journey({}, async (page, url) => {
   await admin.removeRole('team');
   await sees('_ann has the missing role team in v2');
 
-  assert.match(await page.getByRole('group', { name: 'Commands that take access away' }).innerText(), /pando user remove NAME/);
-  for (const name of ['Give access', 'Take access away']) {
+  await asRoot(url, 'PUT', 'access', JSON.stringify({ roles: { paths: { read: ['/a', '/b/', '/c*'] } } }));
+  await row('Roles', /^paths \/a \/a and all keys below it \/b\/\* all keys that begin with \/b\/ \/c\* all keys that begin with \/c /).waitFor();
+
+  assert.equal(await page.locator('.access pre').count(), 0, 'only the guide has commands, which a test runs');
+  for (const name of ['Give access', 'Take access away', 'Manage the users of each API']) {
     await (await openManual(page.getByRole('link', { name }))).locator(':target').waitFor();
   }
 });

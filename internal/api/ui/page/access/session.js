@@ -65,7 +65,7 @@ function omissions(api, access, grants, roots) {
     + 'The tree cannot list them all. Enter the path of a key to open it.';
 }
 
-// typedSession is for a member that is too old to tell the roles. The user types the directories.
+// typedSession is for a gateway that does not pass on the question for the roles. The user types the directories.
 /** @type {(api: Api, login: Login) => Session} */
 function typedSession({ names }, login) {
   const keys = new Set(login.paths?.match(/[^\s,*]+/g)?.map(names.fromText) ?? [names.top]);

@@ -1,6 +1,6 @@
 // What the view Access shows. A root gets the server's view of both APIs, which `pando auth export` prints.
 // Any other user gets their own roles in one API.
-import { everything } from '../api.js';
+import { everything, request } from '../api.js';
 import { toBytes, toName, visible } from '../escapes.js';
 import * as byteNames from '../v3/names.js';
 import { sessionOf } from './session.js';
@@ -37,6 +37,15 @@ function grantOfV3(pattern) {
   return key.endsWith('*') ? { key: key.slice(0, -1), prefix: true } : { key };
 }
 
+// rightOfPath explains a path of the file, which counts in both APIs.
+/** @type {(path: string) => Right} */
+function rightOfPath(path) {
+  const key = toBytes(path);
+  if (/[*/]$/.test(key)) return rightOf({ names: byteNames, version: '' }, { key: key.replace(/\*$/, ''), prefix: true });
+  const pattern = visible(byteNames.title(key));
+  return { pattern, words: `${pattern} and all keys below it` };
+}
+
 /** @type {(role: RoleEntry, kind: 'read' | 'write') => Right[]} */
 function rightsIn({ readwrite = [], read = [], v2, v3 }, kind) {
   /** @param {string} version @param {Grant} grant */
@@ -44,9 +53,9 @@ function rightsIn({ readwrite = [], read = [], v2, v3 }, kind) {
     const { pattern, words } = rightOf({ names: byteNames, version }, grant);
     return { pattern, words: `in ${version}: ${words}` };
   }
-  const prefixes = kind === 'read' ? [...readwrite, ...read] : readwrite;
+  const paths = kind === 'read' ? [...readwrite, ...read] : readwrite;
   return [
-    ...prefixes.map((prefix) => rightOf({ names: byteNames, version: '' }, { key: toBytes(prefix), prefix: true })),
+    ...paths.map(rightOfPath),
     ...(v2?.[kind] ?? []).map((pattern) => inOneAPI('v2', grantOf(toBytes(String(pattern))))),
     ...(v3?.[kind] ?? []).map((pattern) => inOneAPI('v3', grantOfV3(pattern))),
   ];
@@ -99,24 +108,38 @@ async function ownSurvey(api, { restricted, roles, user }) {
   return { whole: false, notes: [], lines: [lineOf(await (await api.loadAccess()).guest(), {}), ...own] };
 }
 
+const noLeader = new Error('the cluster has no leader.');
+
+// explain replaces the error of a member that has no leader, because such errors name other causes.
+/** @param {Failure} error @returns {Promise<never>} */
+async function explain(error) {
+  if (error.denied) throw error;
+  const lacksLeader = await request('/ui/cluster.json').then((r) => r.json()).then((now) => !now.leader, () => false);
+  throw lacksLeader ? noLeader : error;
+}
+
+/** @type {(api: Api, query: string, signal: AbortSignal) => Promise<any>} */
+export const askAccess = async (api, query, signal) => (await api.request('/v2/access' + query, { signal }).catch(explain)).json();
+
 // unserved explains a failure of /v2/access. A gateway may respond to that route in any way.
 /** @param {Failure} error */
 const unserved = ({ status }) => `The other roles and users cannot be read${status ? ` (status ${status})` : ''}. `
-  + 'They need /v2/access, which a member before 1.14.0 lacks, and a gateway may not pass on.';
+  + 'They need /v2/access, which a gateway may not pass on.';
 
 // survey reads the user's roles first, because they may have changed. It does not repeat a refused
 // request for the whole view, because each refusal is recorded. last is the result of the last call.
 /** @type {(api: Api, signal: AbortSignal, last?: Survey) => Promise<Survey>} */
 export async function survey(api, signal, last) {
-  const session = await sessionOf(api);
-  if (session.typed) throw new Error('they need /v2/auth/self, which a member before 1.8.0 lacks, and a gateway may not pass on.');
+  const session = await sessionOf(api).catch(explain);
+  if (session.typed) throw new Error('they need /v2/auth/self, which a gateway may not pass on.');
   const refusedBefore = !!last?.refused && !session.roles.some((role) => role.name === 'root');
   if (!session.manages || refusedBefore) return { ...await ownSurvey(api, session), refused: refusedBefore };
   try {
     /** @type {AccessFile} */
-    const file = await (await api.request('/v2/access', { signal })).json();
+    const file = await askAccess(api, '', signal);
     return { whole: true, notes: file.notes ?? [], lines: linesIn(file, !!session.user) };
   } catch (error) {
+    if (error === noLeader) throw error;
     const own = await ownSurvey(api, session);
     if (error.denied) return { ...own, refused: true };
     return { ...own, notes: [...own.notes, unserved(error)] };

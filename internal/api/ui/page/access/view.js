@@ -3,7 +3,7 @@ import { html, useState } from 'preact';
 import { guards } from '../api.js';
 import { forURL, toBytes, visible } from '../escapes.js';
 import { useCurrent } from '../live.js';
-import { nameIn, survey } from './survey.js';
+import { askAccess, nameIn, survey } from './survey.js';
 
 /** @typedef {import('./survey.js').Line} Line */
 
@@ -32,7 +32,7 @@ export function AccessView({ api, both, denied }) {
       ${own && api.session.restricted && html`<p class="dim">Only root sees the other roles and users, and who can reach a key.</p>`}
       <p class="dim">In v2, <a href="manual/reference/security.md#what-a-right-to-a-directory-implies" target="_blank">a right to a directory</a>
         ${' '}also reaches the keys in it.</p>
-      ${answer && (answer.whole || !api.session.restricted) && html`<${Commands} />`}
+      ${answer && (answer.whole || !api.session.restricted) && html`<${Guide} />`}
     </section>`;
 }
 
@@ -48,7 +48,7 @@ function Question({ api }) {
   /** @param {Targeted<HTMLFormElement>} event */
   function submit(event) {
     event.preventDefault();
-    setKey(event.target.asked.value);
+    setKey(event.target.asked.value.trim());
   }
   return html`
     <form class="question" onSubmit=${submit}>
@@ -61,7 +61,7 @@ function Question({ api }) {
 /** @param {{api: Api, name: string}} props */
 function Reach({ api, name }) {
   /** @type {Source<{rows: {user: string, api: string, read: boolean, write: boolean, through: string}[]}>} */
-  const source = { read: async (signal) => (await api.request('/v2/access?key=' + forURL(toBytes(name)), { signal })).json(), pause };
+  const source = { read: (signal) => askAccess(api, '?key=' + forURL(toBytes(name)), signal), pause };
   const { answer, error } = useCurrent(source, []);
   if (error || !answer) return html`<${Pending} what="rights to that key" error=${error} />`;
   /** @param {(typeof answer.rows)[number]} row */
@@ -70,7 +70,9 @@ function Reach({ api, name }) {
     <td data-label="API">${row.api}</td>
     <td data-label="may">${[row.read && 'read', row.write && 'write'].filter(Boolean).join(' and ')}</td>
     <td data-label="through"><bdi>${visible(row.through)}</bdi></td></tr>`;
-  return html`<${Table} name=${`Access to ${visible(name)}`} what="Rows" heads=${['who', 'API', 'may', 'through']} rows=${answer.rows} draw=${draw} />`;
+  return html`
+    <h2>Access to <bdi>${visible(name)}</bdi></h2>
+    <${Table} name=${`Access to ${visible(name)}`} what="Rows" heads=${['who', 'API', 'may', 'through']} rows=${answer.rows} draw=${draw} />`;
 }
 
 // Table shows a page of its rows at a time.
@@ -121,17 +123,9 @@ function List({ items, none }) {
       <button aria-expanded=${whole} onClick=${() => setWhole(!whole)}>All ${items.length}</button>`}`;
 }
 
-const toGive = `pando auth export >access.yaml    # then add roles and users to that file
-pando auth import access.yaml
-pando user passwd NAME            # or, with --init: pando cert NAME --out DIR`;
-
-const toTake = `pando user revoke NAME --roles ROLE
-pando role revoke ROLE --path '/prod/db/*' --readwrite
-pando user remove NAME
-pando role remove ROLE`;
-
-const Commands = () => html`
-  <h2><a href="manual/security.md#give-a-team-access" target="_blank">Give access</a></h2>
-  <pre tabindex="0" role="group" aria-label="Commands that give access">${toGive}</pre>
-  <h2><a href="manual/security.md#take-access-away" target="_blank">Take access away</a></h2>
-  <pre tabindex="0" role="group" aria-label="Commands that take access away">${toTake}</pre>`;
+// Guide links to the commands, because they depend on how the cluster was set up.
+const Guide = () => html`
+  <h2>Change access</h2>
+  <p>With <code>--init</code>: <a href="manual/security.md#give-a-team-access" target="_blank">Give access</a>
+    ${' or '}<a href="manual/security.md#take-access-away" target="_blank">Take access away</a>.
+    With passwords: <a href="manual/security.md#turn-passwords-on" target="_blank">Manage the users of each API</a>.</p>`;
