@@ -268,8 +268,8 @@ func revokeRights(ctx context.Context, s *session.Session, c account.Registry, n
 	}.run(ctx, s, c)
 }
 
-// withDirectory adds /P to a revocation of /P/*. `pando cert` and `pando auth import`
-// grant both for one path, a listing of /P shows its values, and a TTL on /P would remove them.
+// withDirectory adds /P to a revocation of /P/*. `pando cert` and `pando auth import` grant both
+// for one path, a listing of /P shows its values, and a TTL on /P would remove them.
 // Without --init, a role that lacks the same right to /P/* keeps /P, which another grant has given.
 func withDirectory(revoked, held []string, r *policy.Rules) []string {
 	all := slices.Clone(revoked)

@@ -46,6 +46,12 @@ func TestCommandsTakeAccessAwayInBothAPIs(t *testing.T) {
 		}
 	}
 
+	certify(t, m, "bob", "--allow", "/shop")
+	if out, err := m.Command(t, "role", "revoke", "cert-bob", "--path", "/shop", "--read").CombinedOutput(); !strings.Contains(string(out), "'/shop/*'") {
+		t.Errorf("the revocation of one pattern does not name the other: %v\n%s", err, out)
+	}
+	m.Pando(t, "cert", "revoke", "bob")
+
 	certify(t, m, "all", "--allow", "*")
 	m.Pando(t, "role", "revoke", "cert-all", "--path", "/*", "--readwrite")
 	if got := m.Pando(t, "cert", "list"); !strings.Contains(got, "  nothing") {
