@@ -102,7 +102,7 @@
 //   - The loop owns the RawNode and never waits for the disk or the state machine. Callers run it themselves, because waking
 //     another goroutine costs more than most of its rounds. Its own goroutine has the timers and what is rare.
 //   - The disk goroutine owns the write-ahead log. One append is in flight, which is one write and at most one fdatasync.
-//     Meanwhile proposals queue, and the next append has them all. On an idle lone node the proposer writes its entry itself.
+//     Meanwhile proposals queue, and the next append has them all.
 //   - The apply goroutine owns the state machine. A few small entries are applied by whoever runs the loop when they are
 //     committed.
 //   - The snapshot goroutine writes one snapshot at a time from an immutable image and stops nobody.

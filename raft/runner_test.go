@@ -158,7 +158,7 @@ func TestARunEnds(t *testing.T) {
 	}
 }
 
-// A lone node may be stopped, and its disk fail or be full, while callers write the log themselves:
+// A lone node may be stopped, and its disk fail or be full, while callers run the loop themselves:
 // everybody gets an answer, and what was acknowledged is there.
 func TestTheEndWhileCallersWrite(t *testing.T) {
 	seed := seeds.Of(t)
