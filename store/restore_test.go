@@ -136,8 +136,9 @@ func TestRestoreRefuses(t *testing.T) {
 		{swap(`2026-11-24T14:00:00+02:00`, `yesterday`), `"yesterday" is not a time`},
 		{swap(`2026-11-24T14:00:00+02:00`, `2262-04-12T00:00:00Z`), "out of range"},
 		{swap(`2026-11-24T14:00:00+02:00`, `1677-01-01T00:00:00Z`), "out of range"},
-		{swap(`\n\u0041`, `\x`), "unknown escape 'x'"},
-		{swap(`\n\u0041`, `\u00g1`), "'g' is not a hexadecimal digit"},
+		{swap(`\n\u0041`, `\x`), "an invalid escape"},
+		{swap(`\n\u0041`, `\u00g1`), "an invalid escape"},
+		{`{"a\u00`, "an invalid escape"},
 		{swap(`\n\u0041`, "\n"), "a control character in a string"},
 		{swap(`\n\u0041`, "\xff"), "a string that is not UTF-8"},
 		{swap(`"x":{"Value"`, `"":{"Value"`), `"" is not a node name`},
@@ -181,7 +182,7 @@ func TestRestoreRefusesWhatIsCut(t *testing.T) {
 	}
 }
 
-// Wherever the buffer ends, what lies before is read in the plain way or is not, and what comes out is the same.
+// Wherever the buffer ends, the result is the same.
 func TestRestoreAcrossTheBuffer(t *testing.T) {
 	need.Long(t)
 	need.NoRaceDetector(t)
@@ -204,7 +205,7 @@ func TestRestoreAcrossTheBuffer(t *testing.T) {
 func TestRestoreManyFiles(t *testing.T) {
 	need.NoRaceDetector(t)
 	s, again := imageStore(1), imageStore(1)
-	for i := range maxDepth + maxDepth/4 { // some lie across the end of the buffer, and are read in the other way
+	for i := range maxDepth + maxDepth/4 {
 		s.Apply(1, 1, putKey(fmt.Sprint("/", i), ""))
 	}
 	s.Publish(1, 1)
@@ -214,7 +215,7 @@ func TestRestoreManyFiles(t *testing.T) {
 	}
 }
 
-// The tree may be as deep as the limit allows.
+// A deep tree comes back from its image.
 func TestRestoreDeepTree(t *testing.T) {
 	const levels = 1500
 	s, again := imageStore(1), imageStore(1)
@@ -222,6 +223,38 @@ func TestRestoreDeepTree(t *testing.T) {
 	mustRestore(t, again, imageOf(t, s.Image()))
 	if n, err := again.View().Lookup(keysPrefix + strings.Repeat("/d", levels)); err != nil || n.Value() != "deep" {
 		t.Errorf("%v, %v", n, err)
+	}
+}
+
+// deepDocument has two keys of that many levels, /a/d/d/… and /b/d/d/…, and the file f in each of their directories.
+func deepDocument(levels int) string {
+	branch := strings.Repeat(`{"Children":{"d":`, levels) + `{"Value":"deep"}` +
+		strings.Repeat(`,"f":{"Value":"\ud800"}},"CreatedIndex":7}`, levels)
+	return `{"Root":{"Children":{"0":{"Children":{}},"1":{"Children":{"a":` + branch + `,"b":` + branch + `}}}},"CurrentVersion":2}`
+}
+
+// etcd accepts keys that nest deeper than Go's JSON packages allow.
+func TestRestoreTheDeepKeysOfEtcd(t *testing.T) {
+	for _, levels := range []int{5000, maxDepth/2 - 4} {
+		doc := deepDocument(levels)
+		s := imageStore(1)
+		mustRestore(t, s, []byte(doc))
+		for _, name := range []string{"/a", "/b"} {
+			n, _ := s.View().Lookup(keysPrefix + name)
+			for level := range levels {
+				if n.Len() != 2 || n.Created() != 7 || n.Child("f").Value() != "\ufffd" {
+					t.Fatalf("level %d of %d in %s has changed", level, levels, name)
+				}
+				n = n.Child("d")
+			}
+			if n.Value() != "deep" {
+				t.Errorf("%d levels in %s: the value is %q", levels, name, n.Value())
+			}
+		}
+		err := s.Restore(strings.NewReader(doc[:len(doc)-1] + "]"))
+		if want := fmt.Sprintf("byte %d: ", len(doc)-1); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%d levels and a wrong last byte: %v, want %s", levels, err, want)
+		}
 	}
 }
 
@@ -271,7 +304,7 @@ func FuzzRestore(f *testing.F) {
 }
 
 // checkRestore holds for any bytes: what is accepted is JSON, and comes back from its own image. A reader that gives one byte at a
-// time, so that nothing is read in the plain way, makes no difference.
+// time makes no difference.
 func checkRestore(t *testing.T, doc []byte) {
 	s, slow, again := imageStore(3), imageStore(3), imageStore(3)
 	before := visibleState(s)
