@@ -35,6 +35,7 @@ var releasedLinks = []string{
 	"monitoring.md#health",
 	"proxy.md#a-program-that-cannot-show-a-certificate",
 	"reference/cluster.md#a-reverted-machine",
+	"reference/containers.md#where-etcds-data-is",
 	"reference/data.md#removed-and-moved-files",
 	"reference/helm.md#back-up-and-restore",
 	"reference/helm.md#grow-the-volumes",
