@@ -33,9 +33,10 @@ type Config struct {
 
 	// SnapshotCount is the number of applied entries between two snapshots; 0: nobody asked, go by bytes of WAL.
 	SnapshotCount uint64
-	MaxSnapshots  int // .snap files kept; 0: all
-	MaxWALs       int // .wal files kept; 0: all
-	EventHistory  int // events that a watcher may look back on, at least MinEventHistory
+	MaxSnapshots  int  // .snap files kept; 0: all
+	MaxWALs       int  // .wal files kept; 0: all
+	EventHistory  int  // events that a watcher may look back on, at least MinEventHistory
+	QuietWatches  bool // a v2 watch from before those events waits, if its keys have not changed since
 	Undo          Undo
 
 	// TTLGrace is how long after an election or a start nothing expires.

@@ -143,6 +143,9 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 	s.IntVar(&f.cfg.EventHistory, "event-history", MinEventHistory,
 		"Number of past `events` to keep for v2 watches. The lowest value allowed is 1000. Fewer events are "+
 			"kept if they exceed --event-history-bytes.")
+	s.BoolVar(&f.cfg.QuietWatches, "quiet-watches", false,
+		"Let a v2 watch from before the event history wait if nothing has happened to its keys since, instead "+
+			"of responding with error 401 as etcd does. A watch with waitTimeout always does so.")
 	s.Var(&f.ttlGrace, "ttl-grace",
 		"`Milliseconds` after an election or a restart during which no key expires, so that clients can "+
 			"refresh their TTLs. Default: the election timeout.")

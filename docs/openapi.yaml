@@ -38,7 +38,9 @@ paths:
         - $ref: "#/components/parameters/waitTimeout"
         - name: waitIndex
           in: query
-          description: Wait for the first change at this index or later.
+          description: >-
+            Wait for the first change at this index or later. An index from before the last 1,000 events gets
+            error 401. With `waitTimeout`, the request waits instead if nothing has happened to its keys since.
           schema: {type: integer, format: int64}
         - name: stream
           in: query

@@ -103,6 +103,9 @@ type Options struct {
 	Guard *access.Guard
 	// Limits are those that NewHTTPServer does not keep; the zero value stands for DefaultLimits.
 	Limits Limits
+	// QuietWatches treats every watch like one with waitTimeout: if nothing has happened to its keys,
+	// it waits even with a waitIndex from before the history.
+	QuietWatches bool
 	// Logger is told of panics and of errors that no client caused; nil is nobody.
 	Logger *zap.Logger
 	// Observer is told of each answer; nil is nobody.
@@ -168,7 +171,7 @@ func New(s Server, o Options) http.Handler {
 	origins := wire.NewCORS(o.CORS)
 	keys := keysapi.New(s, g, keysapi.Options{
 		Bodies:    &wire.Allowance{Limit: min(bodyBudget, host.ProcessMemoryLimit().Bodies()), AwaitTurn: gate.InTurn(o.AwaitTurn)},
-		BodyBytes: o.Limits.BodyBytes, KeyBytes: o.Limits.HeaderBytes,
+		BodyBytes: o.Limits.BodyBytes, KeyBytes: o.Limits.HeaderBytes, QuietWatches: o.QuietWatches,
 		CORS: origins, TrustedProxies: cmp.Or(o.Self, &Self{}).TrustedProxies,
 		Past: o.Past, Now: o.Now, Clock: o.Clock, Observer: o.Observer, Slow: o.Slow, Tracer: o.Tracer,
 	})

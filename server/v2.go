@@ -25,7 +25,7 @@ func (p *parts) v2API() http.Handler {
 		Statistics: p.status, EngineStatus: p.status.Engine, V3: p.status.V3Version, Alarms: p.alarms,
 		Cluster: p.history, Past: p.past, Migration: p.migration, OpenV3: p.gate.OpenForShares,
 		Directories: func() any { return m.Metrics.Directories() },
-		Backup:      m.Image, AwaitTurn: m.AwaitTurn,
+		Backup:      m.Image, AwaitTurn: m.AwaitTurn, QuietWatches: cfg.QuietWatches,
 	}
 	if p.enrollment != nil {
 		o.Enrollment = p.enrollment.Answer

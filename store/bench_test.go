@@ -113,6 +113,20 @@ func BenchmarkApplySize(b *testing.B) {
 	}
 }
 
+// BenchmarkApplyDepth is a write below few and many directories.
+func BenchmarkApplyDepth(b *testing.B) {
+	for _, depth := range []int{2, 20} {
+		dir := "/1" + strings.Repeat("/dir", depth-1)
+		for _, batch := range []int{1, 32} {
+			b.Run(fmt.Sprintf("depth=%d/batch=%d", depth, batch), func(b *testing.B) {
+				applyInBatches(b, store.New(store.Options{}), batch, func(i int) store.Command {
+					return store.Command{Path: fmt.Sprint(dir, "/key", i%1000), Val: "value"}
+				})
+			})
+		}
+	}
+}
+
 // BenchmarkApplyBesideWatchers is a write that none of the watchers waits for: the cost must not grow. The ratio is that of two stores that
 // take turns, so that what else the machine does falls on both.
 func BenchmarkApplyBesideWatchers(b *testing.B) {

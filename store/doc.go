@@ -22,6 +22,7 @@
 //	event.go     commit takes the next index and keeps the event for Publish
 //	store.go     Publish shows a batch to readers, Notify tells the watchers
 //	view.go      View, the state that readers see
+//	quiet.go     whether a watch from before the history has missed an event
 //	replay.go    Replay is Apply for entries whose results nobody waits for
 //	abridge.go   a store that keeps digests in place of values, for replays of the past
 //	replaced.go  how much memory an old View may keep

@@ -135,7 +135,7 @@ func (s *Store) AlignIndex(raftIndex uint64, c *Command) (done bool) {
 	}
 	old := s.View()
 	s.Publish(old.RaftIndex, old.RaftTerm)
-	s.index = aligned
+	s.index, s.changesFrom = aligned, aligned+1
 	v := s.newView(old.RaftIndex, old.RaftTerm)
 	s.hub.Restore(nil, aligned, func() { s.view.Store(v) })
 	return true

@@ -94,6 +94,9 @@ func RemainingTTL(expiration int64, now time.Time) int64 {
 // nil if there is none.
 func (s *Store) commit(r *record, removed *tree.Node) *eventhistory.Event {
 	s.index++
+	if !r.Refresh {
+		s.tree.MarkChanged(r.Node.Key, r.Node.Dir, s.index)
+	}
 	s.replaced += int64(len(r.Node.Key)) * replacedPath
 	if !s.tentative {
 		s.settle(r)

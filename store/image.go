@@ -24,6 +24,9 @@ import (
 //
 // PandoShares at the end lists View.Shares, if there are any. PandoPendingShare is View.Pending.
 //
+// PandoChanged in a node is tree.Node.Changed, where that differs from ModifiedIndex. PandoChangesFrom at the end is the
+// first index that those fields cover. etcd and releases before 1.15.0 drop both when they write a snapshot.
+//
 // An Image holds on to the state and not to the store. Any goroutine may use it, as often and as long as it likes.
 // Only Bump and DropEventsBefore change it.
 type Image struct {
@@ -37,6 +40,8 @@ type Image struct {
 	version  uint64
 	shares   []string
 	pending  *PendingShare
+
+	changesFrom uint64 // Store.changesFrom
 }
 
 const (
@@ -59,7 +64,7 @@ func (s *Store) Image() *Image { return s.ImageOf(s.View()) }
 // ImageOf is Image for a state that was published a moment ago.
 func (s *Store) ImageOf(v *View) *Image {
 	i := &Image{root: v.Root(), index: v.Index, capacity: s.hub.Capacity(), shares: v.Shares, stats: s.stats.load(), version: storeVersion}
-	i.replaced = v.replaced
+	i.replaced, i.changesFrom = v.replaced, v.changesFrom
 	if v.V3 {
 		i.version = storeVersionV3
 	}
@@ -76,8 +81,13 @@ func (s *Store) ImageOf(v *View) *Image {
 }
 
 // Bump makes the image that of a state n indexes later, with an empty history: whoever waits for an index before that is told
-// to read again. The indexes of the nodes stay.
-func (i *Image) Bump(n uint64) { i.index, i.events, i.weight = i.index+n, nil, 0 }
+// to read again. That includes quiet watches, because their clients may have seen changes that the image lacks. The indexes of
+// the nodes stay.
+func (i *Image) Bump(n uint64) {
+	i.index += n
+	i.events, i.weight = nil, 0
+	i.changesFrom = i.index + 1
+}
 
 // DropEventsBefore shortens the image's history, and returns the memory of the remaining events.
 func (i *Image) DropEventsBefore(index uint64) (left int64) {
@@ -108,6 +118,7 @@ func (i *Image) WriteTo(to io.Writer) (int64, error) {
 		w.field("PandoShares", i.shares)
 	}
 	w.pendingShare(i.pending)
+	w.field("PandoChangesFrom", i.changesFrom)
 	w.raw(`}`)
 	w.flush()
 	return w.written, w.err
@@ -155,6 +166,10 @@ func (w *imageWriter) node(n *tree.Node) {
 	w.text(n.Value())
 	w.raw(`","Children":`)
 	w.children(n)
+	if n.Changed() != n.Modified() {
+		w.raw(`,"PandoChanged":`)
+		w.number(n.Changed())
+	}
 	w.exact(`,"PandoName":`, n.Name())
 	w.exact(`,"PandoValue":`, n.Value())
 	w.raw(`}`)

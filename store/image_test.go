@@ -29,8 +29,8 @@ func TestImageForm(t *testing.T) {
 	want := `{"Root":{"Path":"/","CreatedIndex":0,"ModifiedIndex":0,"ExpireTime":"0001-01-01T00:00:00Z","Value":"","Children":{` +
 		`"0":{"Path":"/0","CreatedIndex":0,"ModifiedIndex":0,"ExpireTime":"0001-01-01T00:00:00Z","Value":"","Children":{}},` +
 		`"1":{"Path":"/1","CreatedIndex":0,"ModifiedIndex":0,"ExpireTime":"0001-01-01T00:00:00Z","Value":"","Children":{` +
-		`"a":{"Path":"/1/a","CreatedIndex":1,"ModifiedIndex":2,"ExpireTime":"2026-11-24T13:00:00.123456889Z","Value":"\u003c1\u003e","Children":null},` +
-		`"e":{"Path":"/1/e","CreatedIndex":3,"ModifiedIndex":3,"ExpireTime":"0001-01-01T00:00:00Z","Value":"","Children":{}}}}}},` +
+		`"a":{"Path":"/1/a","CreatedIndex":1,"ModifiedIndex":2,"ExpireTime":"2026-11-24T13:00:00.123456889Z","Value":"\u003c1\u003e","Children":null,"PandoChanged":1},` +
+		`"e":{"Path":"/1/e","CreatedIndex":3,"ModifiedIndex":3,"ExpireTime":"0001-01-01T00:00:00Z","Value":"","Children":{}}},"PandoChanged":3}},"PandoChanged":3},` +
 		`"WatcherHub":{"EventHistory":{"Queue":{"Events":[` +
 		`{"action":"set","node":{"key":"/1/a","value":"\u003c1\u003e","expiration":"2026-11-24T13:00:00.123456789Z","ttl":3600,"modifiedIndex":1,"createdIndex":1}},` +
 		`{"action":"update","node":{"key":"/1/a","value":"\u003c1\u003e","expiration":"2026-11-24T13:00:00.123456889Z","ttl":3601,"modifiedIndex":2,"createdIndex":1},` +
@@ -39,7 +39,7 @@ func TestImageForm(t *testing.T) {
 		`"Size":3,"Front":0,"Back":3,"Capacity":4},"StartIndex":1,"LastIndex":3}},"CurrentIndex":3,` +
 		`"Stats":{"getsSuccess":0,"getsFail":0,"setsSuccess":2,"setsFail":0,"deleteSuccess":0,"deleteFail":0,"updateSuccess":1,"updateFail":0,` +
 		`"createSuccess":0,"createFail":0,"compareAndSwapSuccess":0,"compareAndSwapFail":0,"compareAndDeleteSuccess":0,` +
-		`"compareAndDeleteFail":0,"expireCount":0,"watchers":0},"CurrentVersion":2}`
+		`"compareAndDeleteFail":0,"expireCount":0,"watchers":0},"CurrentVersion":2,"PandoChangesFrom":1}`
 	if got := string(imageOf(t, s.Image())); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -90,7 +90,7 @@ type (
 	}
 )
 
-// encoding/json, which etcd uses, reads an image and writes the very same bytes again.
+// encoding/json, which etcd uses, reads an image and writes the very same bytes again, but for Pando's own fields.
 func TestImageIsWhatEncodingJSONWrites(t *testing.T) {
 	seed := seeds.Of(t)
 	s := imageStore(50)
@@ -101,7 +101,7 @@ func TestImageIsWhatEncodingJSONWrites(t *testing.T) {
 		t.Fatalf("seed %d: %v", seed, err)
 	}
 	again, err := json.Marshal(doc)
-	if err != nil || !bytes.Equal(again, image) {
+	if err != nil || !bytes.Equal(again, withoutChanges(image)) {
 		t.Errorf("seed %d: %v, got\n%s\nwant\n%s", seed, err, image, again)
 	}
 }

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+
 	"pando/eventhistory"
 	"pando/tree"
 	"pando/ttl"
@@ -12,6 +14,8 @@ type restored struct {
 	root *tree.Node
 	// index is the etcd index of the snapshot.
 	index uint64
+	// changesFrom is the first index that tree.Node.Changed covers; 0 if the snapshot does not say.
+	changesFrom uint64
 	// expiring says that a node has a TTL.
 	expiring bool
 	// events are the kept history, oldest first, without the unused slots.
@@ -45,6 +49,7 @@ func (s *Store) install(r restored) {
 	s.due.replace(r.due)
 	s.index, s.v3, s.shares, s.pendingShare = r.index, r.v3, r.shares, r.pendingShare
 	s.pending, s.records, s.replayedBytes = nil, nil, 0
+	s.changesFrom = cmp.Or(r.changesFrom, r.index+1)
 	s.recordShares() // Pando 1.0 kept no record
 	s.stats.restore(r.stats)
 	old := s.View()

@@ -15,7 +15,7 @@ import (
 
 func isJSON(doc []byte) bool { return json.Valid(doc) }
 
-// Every snapshot that a real etcd wrote is read, and written again byte for byte.
+// Every snapshot that a real etcd wrote is read, and written again byte for byte, with one more field.
 func TestRealSnapshots(t *testing.T) {
 	for _, archive := range []string{fixtures.Etcd238, fixtures.Etcd34, fixtures.Etcd35} {
 		for _, v := range fixtures.Variants(t, fixtures.Unpack(t, archive)) {
@@ -28,7 +28,7 @@ func TestRealSnapshots(t *testing.T) {
 					want := storeJSON(t, file)
 					s := New(Options{})
 					mustRestore(t, s, want)
-					if got := imageOf(t, s.Image()); !bytes.Equal(got, want) {
+					if got := withoutChanges(imageOf(t, s.Image())); !bytes.Equal(got, want) {
 						t.Errorf("got\n%s\nwant\n%s", got, want)
 					}
 					checkServed(t, s)

@@ -39,6 +39,8 @@ type Store struct {
 	spare   []*record // that can be used again, while the log is replayed
 	v3      bool      // a command with OpensV3 was applied
 	shares  []string  // View.Shares
+	// changesFrom is the first index that tree.Node.Changed covers: see quiet.go.
+	changesFrom uint64
 	// tentative: the changes may still be taken back. uncounted are their operations.
 	tentative bool
 	uncounted []operation
@@ -68,7 +70,7 @@ func New(o Options) *Store {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &Store{tree: tree.New(), hub: eventhistory.New(o.HistorySize, o.HistoryBytes), options: o}
+	s := &Store{tree: tree.New(), hub: eventhistory.New(o.HistorySize, o.HistoryBytes), options: o, changesFrom: 1}
 	s.due.index, s.due.step = ttl.New(), expiryStep
 	s.tree.PutDir(clusterPrefix, tree.Attr{})
 	s.tree.PutDir(keysPrefix, tree.Attr{})

@@ -30,12 +30,13 @@ type View struct {
 	nextExpiration int64
 	expires        bool
 	replaced       int64
+	changesFrom    uint64
 }
 
 // newView makes the View of everything applied. What depends on parts of the tree that did not change is taken over.
 func (s *Store) newView(raftIndex, raftTerm uint64) *View {
 	v := &View{Index: s.index, RaftIndex: raftIndex, RaftTerm: raftTerm, V3: s.v3, Shares: s.shares, root: s.tree.Root(), stats: &s.stats}
-	v.Pending, v.replaced = s.pendingShare, s.replaced
+	v.Pending, v.replaced, v.changesFrom = s.pendingShare, s.replaced, s.changesFrom
 	_, v.nextExpiration, v.expires = s.due.index.Next()
 	records := v.root.Child(clusterPrefix[1:])
 	if old := s.View(); old != nil && old.cluster.records == records {

@@ -29,7 +29,7 @@ func (d *Draft) Finish(name string, a Attr) *Node {
 	n := d.node
 	n.created, n.modified, n.name = a.Created, a.Modified, uint32(len(name))
 	b := n.box()
-	b.content, b.expiration = name, a.Expiration
+	b.content, b.expiration, b.changed = name, a.Expiration, a.Modified
 	return n
 }
 

@@ -10,5 +10,9 @@ func (t *Tree) PutNode(path string, file *Node) bool {
 	return parent != nil
 }
 
-// WithAttr returns a file with other attributes, which shares the name and the value of the file n.
-func (n *Node) WithAttr(a Attr) *Node { return newBox(n.text(), int(n.name), a) }
+// WithAttr returns a file with other attributes. It has the name, the value and the Changed of the file n.
+func (n *Node) WithAttr(a Attr) *Node {
+	file := newBox(n.text(), int(n.name), a)
+	file.box().changed = n.Changed()
+	return file
+}

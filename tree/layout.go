@@ -16,7 +16,7 @@ type Node struct {
 	created  uint64
 	modified uint64
 	name     uint32 // length of the name
-	length   uint32 // of the name and the value; inBox for a node that is in a box
+	length   uint32 // of the name and the value; inBox or inDir for a node that is in a box
 }
 
 // box is a node that needs more: a directory, a file with a TTL, or one that is too long or too short.
@@ -25,12 +25,13 @@ type box struct {
 	content string // the name and behind it the value
 	// expiration is in nanoseconds since 1970; 0 means permanent.
 	expiration int64
-	// children is nil for a file.
-	children *directory
+	// changed is Node.Changed.
+	changed uint64
 }
 
 const (
-	inBox  = math.MaxUint32
+	inBox  = math.MaxUint32 - 1 // a file
+	inDir  = math.MaxUint32     // the box is the beginning of a dirNode
 	header = int(unsafe.Sizeof(Node{}))
 	word   = int(unsafe.Sizeof(uint64(0)))
 )
@@ -75,7 +76,7 @@ func newPlain(name, length int, a Attr) (n *Node, text []byte) {
 
 // newBox returns a file that is in a box. It keeps the text.
 func newBox(text string, name int, a Attr) *Node {
-	b := &box{content: text, expiration: a.Expiration}
+	b := &box{content: text, expiration: a.Expiration, changed: a.Modified}
 	b.Node = Node{created: a.Created, modified: a.Modified, name: uint32(name), length: inBox}
 	return &b.Node
 }
@@ -89,8 +90,8 @@ type dirNode struct {
 // newDir returns an empty directory. It keeps the name.
 func newDir(name string, a Attr, generation uint64) *Node {
 	d := &dirNode{directory: directory{generation: generation}}
-	d.box = box{content: name, expiration: a.Expiration, children: &d.directory}
-	d.Node = Node{created: a.Created, modified: a.Modified, name: uint32(len(name)), length: inBox}
+	d.box = box{content: name, expiration: a.Expiration, changed: a.Modified}
+	d.Node = Node{created: a.Created, modified: a.Modified, name: uint32(len(name)), length: inDir}
 	return &d.Node
 }
 
@@ -99,7 +100,7 @@ func (n *Node) behind() unsafe.Pointer { return unsafe.Add(unsafe.Pointer(n), he
 
 // box returns the box that a node is in; nil if it is in none.
 func (n *Node) box() *box {
-	if n.length != inBox {
+	if n.length < inBox {
 		return nil
 	}
 	return (*box)(unsafe.Pointer(n))
@@ -107,7 +108,7 @@ func (n *Node) box() *box {
 
 // text is the name and behind it the value.
 func (n *Node) text() string {
-	if n.length != inBox {
+	if n.length < inBox {
 		return unsafe.String((*byte)(n.behind()), n.length)
 	}
 	return n.box().content
@@ -115,10 +116,10 @@ func (n *Node) text() string {
 
 // dir returns what makes a node a directory; nil for a file.
 func (n *Node) dir() *directory {
-	if b := n.box(); b != nil {
-		return b.children
+	if n.length != inDir {
+		return nil
 	}
-	return nil
+	return &(*dirNode)(unsafe.Pointer(n)).directory
 }
 
 // Name is the last element of the node's path; "" for the root.

@@ -48,7 +48,10 @@ func TestNodeHasNoPointer(t *testing.T) {
 	}
 }
 
-func TestDirectoryKeepsItsSizeClass(t *testing.T) {
+func TestNodesKeepTheirSizeClasses(t *testing.T) {
+	if size := unsafe.Sizeof(box{}); size > 64 {
+		t.Errorf("a file with a TTL takes %d bytes", size)
+	}
 	if size := unsafe.Sizeof(dirNode{}); size > 112 {
 		t.Errorf("a directory takes %d bytes", size)
 	}

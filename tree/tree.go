@@ -166,7 +166,6 @@ func (t *Tree) own(parent, child *Node) *Node {
 // changed.
 func (t *Tree) copyDir(n *Node) *Node {
 	d := &dirNode{box: *n.box(), directory: *n.dir()}
-	d.box.children = &d.directory
 	d.generation = t.generation
 	return &d.Node
 }

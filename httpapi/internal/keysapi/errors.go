@@ -14,6 +14,10 @@ import (
 	"pando/store"
 )
 
+// hintCleared follows the message of a watch's error 401 in the log, and thus in `pando status`.
+const hintCleared = " (all keys share the event history: --quiet-watches lets a watch wait if its own keys " +
+	"have not changed, and --event-history keeps more events)"
+
 // Fail sends an error in the form of the keys API, for a request that another package serves.
 func (h *Handler) Fail(w http.ResponseWriter, r *http.Request, err error) { h.fail(w, r, err) }
 
@@ -52,6 +56,9 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 	why := refusals.V2(err, status)
 	if errors.Is(err, errOnlyHiddenDenied) {
 		why = refusals.HiddenDenied
+	}
+	if v2.Code == store.CodeIndexCleared && r.URL.Query().Has("wait") {
+		why.Text += hintCleared
 	}
 	// The web page finds the oldest event that it can show by asking for an older one.
 	if v2.Code != store.CodeIndexCleared || r.Header.Get("X-Pando-Site") == "" {

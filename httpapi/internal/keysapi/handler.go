@@ -48,6 +48,8 @@ type Options struct {
 	KeyBytes       int             // the length of the longest key in a transaction
 	TrustedProxies []netip.Prefix  // may speak for the clients of /v2/self
 
+	QuietWatches bool
+
 	CORS     wire.CORS
 	Past     *past.Past
 	Now      func() time.Time

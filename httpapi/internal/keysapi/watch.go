@@ -1,6 +1,7 @@
 package keysapi
 
 import (
+	"context"
 	"net/http"
 	"strings"
 
@@ -88,7 +89,7 @@ func (q *request) watch(allowed *permit) error {
 	}
 	stream := c.Stream || response.marks.filters() // an event that is left out must not end the watch
 	if err = q.closedHistory(targets, c.Since); err == nil {
-		response.watcher, err = q.server.Watch(targets, stream, c.Since, wake)
+		response.watcher, err = q.server.Watch(targets, stream, q.firstIndex(targets, allowed), wake)
 	}
 	if cleared := response.marks.goesOnAfter(err); cleared != nil {
 		response.watcher, err = q.server.Watch(targets, stream, cleared.Index+1, wake)
@@ -112,6 +113,32 @@ func (q *request) watch(allowed *permit) error {
 	defer response.close()
 	response.waitAndWrite(w, r, woken)
 	return nil
+}
+
+// firstIndex returns the index at which a watch begins. That is its waitIndex, but a quiet watch skips
+// the events up to now if none of them is for it, and so needs no history.
+//
+// Whether a watch gets error 401 tells its client when something has changed. So that may depend only
+// on keys that the client may read. A watch without a permit has the rights of a guest.
+func (q *request) firstIndex(targets []eventhistory.Target, allowed *permit) uint64 {
+	v, waitIndex := q.server.View(), q.cmd.Since
+	if waitIndex > v.Index || !(q.QuietWatches || q.added.ends) {
+		return waitIndex
+	}
+	quiet, wider := v.QuietSince(targets, waitIndex)
+	if !quiet || q.closedHistory(wider, waitIndex) != nil {
+		return waitIndex
+	}
+	asked := claim{who: auth.Credentials{Anonymous: true}, targets: wider}
+	if allowed != nil {
+		asked.who = allowed.who
+	} else { // the targets include the mappings of other clients
+		asked.targets = append(wider, eventhistory.Target{Path: selfPrefix, Recursive: true})
+	}
+	if len(asked.targets) > 0 && asked.check(context.Background(), q.gate.Guard, v, q.gate.Guard.At(v)) != nil {
+		return waitIndex
+	}
+	return v.Index + 1
 }
 
 // closedHistory refuses a watch that begins where the history has the protected keys of a share

@@ -88,7 +88,7 @@ func TestLogNamesRefusalsOnceAndWithoutSecrets(t *testing.T) {
 	send("GET", "/v2/auth/users", "Authorization", server.BasicAuth("app:SECRET"))
 	s.AwaitLog(t, `refused: Insufficient credentials {"from": "127.0.0.1", "user": "app", "method": "GET", "path": "/v2/auth/users"}`)
 	logs(t, s, map[string]int{
-		`outdated and cleared {"from": "127.0.0.1", "method": "GET", "path": "/v2/keys/behind"}`:           1,
+		`keeps more events) {"from": "127.0.0.1", "method": "GET", "path": "/v2/keys/behind"}`:             1,
 		`has been compacted {"from": "127.0.0.1", "method": "/etcdserverpb.Watch/Watch", "key": "behind"}`: 1,
 
 		"refused: The given TTL": 1, "refused: Bad Request": 1, "refused: etcdserver: request is too large": 1, "SECRET": 0,
