@@ -74,7 +74,7 @@ var manualTemplate = template.Must(template.New("").Parse(`<!doctype html>
 `))
 
 // manual answers for a file of the manual by its path; "" is the table of contents. Links between the files, and to headings, work as in
-// the repository. With a query, the page lists the sections that match it instead.
+// the repository (see withServedLinks). With a query, the page lists the sections that match it instead.
 func manual(w http.ResponseWriter, name, query string) {
 	name = cmp.Or(name, "README.md")
 	if place, moved := movedPages[name]; moved {
@@ -94,7 +94,7 @@ func manual(w http.ResponseWriter, name, query string) {
 		return
 	}
 	var body bytes.Buffer
-	if err := markdown.Convert(text, &body); err != nil {
+	if err := markdown.Renderer().Render(&body, text, withServedLinks(name, text)); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
@@ -112,15 +112,16 @@ func manual(w http.ResponseWriter, name, query string) {
 	_ = manualTemplate.Execute(w, page) // the client may have left
 }
 
-// readManual returns a file of the manual. In the repository, the changelog lies one folder above the
-// manual. The server shows it beside the table of contents, so the links between the two change.
+// changelog lies one folder above the manual in the repository. The server shows it beside the table of
+// contents.
+const changelog = "CHANGELOG.md"
+
+// readManual returns a file of the manual.
 func readManual(name string) ([]byte, error) {
-	const changelog = "CHANGELOG.md"
 	if name == changelog && docs.Changelog != "" {
-		return []byte(strings.ReplaceAll(docs.Changelog, "](docs/", "](")), nil
+		return []byte(docs.Changelog), nil
 	}
-	text, err := docs.Files.ReadFile(name)
-	return bytes.ReplaceAll(text, []byte("../"+changelog), []byte(changelog)), err
+	return docs.Files.ReadFile(name)
 }
 
 // titleOf is the first heading of a page.

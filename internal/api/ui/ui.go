@@ -27,6 +27,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"path"
 	"regexp"
 	"strings"
@@ -181,6 +182,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header["Referrer-Policy"] = []string{"no-referrer"}
 	header["Cache-Control"] = []string{"no-cache"} // the browser asks again each time, and mostly gets 304
 	name := strings.TrimPrefix(r.URL.Path, Route)
+	if name == "manual" {
+		// The address is relative, because a reverse proxy may serve the manual below a prefix.
+		header.Set("Location", (&url.URL{Path: "manual/", RawQuery: r.URL.RawQuery}).String())
+		w.WriteHeader(http.StatusMovedPermanently)
+		return
+	}
 	if page, found := strings.CutPrefix(name, "manual/"); found {
 		// The manual has no script, so its search is a form.
 		header["Content-Security-Policy"] = []string{strings.Replace(h.policy[0], "form-action 'none'", "form-action 'self'", 1)}
