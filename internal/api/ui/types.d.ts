@@ -141,7 +141,9 @@ interface Api {
   find(dir: string, text: string, options: { most: number; values?: boolean; hidden?: boolean }): AsyncGenerator<Brief[]>;
   contents(dir: string, options: { from: string; limit: number; hidden?: boolean; known: Brief[] }): Promise<Contents>;
   count(dir: string): Promise<Counted>;
-  watch(options: { tree: Tree; hiddenKey?: string; signal: AbortSignal; begun(cluster: string, index: number): void }): AsyncGenerator<Told>;
+  watch(options: {
+    tree: Pick<Tree, 'index' | 'roots'>; hiddenKey?: string; signal: AbortSignal; begun(cluster: string, index: number): void;
+  }): AsyncGenerator<Told>;
   write(key: string, value: string | Uint8Array<ArrayBuffer>, conditions: Conditions, ttl: TTL, signal: Wanted): Promise<KeyNode>;
   setTTL(node: Decoded, ttl: string, signal: Wanted): Promise<KeyNode>;
   rename(node: Decoded, to: string, signal: Wanted): Promise<void>;
@@ -162,7 +164,7 @@ interface Api {
 interface Content { dir?: boolean; bytes?: Uint8Array<ArrayBuffer>; ttl?: number; lease?: string }
 type Named = Content & { name: string };
 type Item = Content & { key: string; expires?: boolean }; // expires: its source does, and the key will not
-type Write = Item & { prevIndex: number; effect?: string }; // effect: on the life of the key, in words
+type Write = Item & { prevIndex: number; replaces?: KeyNode; effect?: string }; // effect: on the life of the key, in words
 type Items = { items: Item[]; note: string };
 type Plan = { changes: Write[]; note: string };
 
@@ -178,9 +180,9 @@ interface Bulk {
 
 /**
  * What an undo is about. key has one character for each byte. In v2 it is a key or a directory; in
- * v3 a key, or with prefix all keys that begin with it.
+ * v3 a key, or with prefix all keys that begin with it. The undo of a rename also covers the key renamedTo.
  */
-interface Scope { key: string; prefix?: boolean }
+interface Scope { key: string; prefix?: boolean; renamedTo?: string }
 
 /** Keys at one index or revision. expires reports whether a key has a TTL or a lease. */
 interface Snapshot {
@@ -205,6 +207,7 @@ interface Fate { step: Step; fate: 'done' | 'stale' | 'refused' | 'kept'; refusa
 interface Undo {
   read(scope: Scope, index: number, signal: AbortSignal): Promise<{ then: Snapshot; now: Snapshot }>;
   keyAt(key: string, index: number, signal: AbortSignal): Promise<KeyNode | null>;
+  removedWith(key: string, index: number, signal: AbortSignal): Promise<string[]>;
   exists(scope: Scope, index: number, signal: AbortSignal): Promise<boolean>;
   write(steps: Step[], signal: Wanted): AsyncGenerator<Fate[]>;
 }

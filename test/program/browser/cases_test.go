@@ -63,6 +63,28 @@ func TestWritesAreAgreed(t *testing.T) {
 	})
 }
 
+func TestKeysWithAHeartbeat(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t)
+	walk(t, "heartbeat.js", s.Endpoint, "v2")
+}
+
+func TestPromisesAreKept(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) {
+		s, _ := start(t)
+		walk(t, "promises.js", s.Endpoint, api)
+		expectNoWarning(t, s, "outdated and cleared")
+	})
+}
+
+func TestRestartEndsAToken(t *testing.T) {
+	t.Parallel()
+	endpoint, control := startControlled(t, "--bcrypt-cost=4")
+	put3(t, endpoint, 0, "/k", "1")
+	enablePasswords3(t, endpoint)
+	walk(t, "restarted.js", endpoint, control)
+}
+
 func TestUnusualNamesAndSizes(t *testing.T) {
 	need.Full(t)
 	inEachAPI(t, func(t *testing.T, api string) {

@@ -72,7 +72,7 @@ async function letterWrapsAround(page, url) {
 async function loadingIsNotEmpty(page, url) {
   await hold(page, '**/v2/keys/?limit*', () => page.goto(`${url}/ui/`), async () => {
     await page.getByRole('tree').waitFor();
-    assert.equal(await page.getByText('There are no keys.').count(), 0);
+    assert.equal(await page.getByText('There are no keys to show.').count(), 0);
   });
 }
 

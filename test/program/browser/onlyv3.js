@@ -6,7 +6,7 @@ journey({}, async (page, url) => {
   const tabs = page.getByRole('link', { name: /^v[23] keys$/ });
   /** @param {string} name */
   const row = (name) => page.getByRole('treeitem', { name, exact: true });
-  await page.getByText('There are no keys.').waitFor();
+  await page.getByText('There are no keys to show.').waitFor();
   assert.equal(await tabs.count(), 0);
   await page.getByRole('link', { name: 'Keys of the v3 API' }).click();
   await page.getByText('There are no v3 keys.').waitFor();
@@ -15,7 +15,7 @@ journey({}, async (page, url) => {
   await page.goto(url + '/ui/');
   await row('greeting').waitFor();
   await page.getByRole('link', { name: 'v2 keys' }).click();
-  await page.getByText('There are no keys.').waitFor();
+  await page.getByText('There are no keys to show.').waitFor();
 
   await put(url, '/old', { value: '1' });
   await leave(page, url);

@@ -44,7 +44,7 @@ journey({}, async (page, url) => {
   // The page's own signed token ends with a change, so repeating does not help.
   await ask3(url, 'auth/role/add', { name: 'second' }, await newToken());
   await go('v3=/other');
-  await dialog.getByText('The server does not know you any more').waitFor();
+  await dialog.getByText('Your session has ended').waitFor();
 
   // The text of a new key outlasts the sign-in.
   await signIn('root', 'r');

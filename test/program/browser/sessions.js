@@ -116,7 +116,7 @@ async function rightsEndDuringAnEdit(actor) {
   await value.fill('mine');
   await admin.setPassword('editor', 'new');
   await click('Save');
-  await sees('The server does not know you any more.');
+  await sees(actor.v3 ? 'Your session has ended.' : 'The server does not know you any more.');
   await signIn('editor', 'new');
   await actor.shows('mine');
   await admin.removeRole('editor');

@@ -38,7 +38,7 @@ journey({}, async (page, url) => {
   await ask3(url, 'auth/user/changepw', { name: 'bob', password: 'c' }, token);
   await value.fill('bob was here');
   await save();
-  await dialog.getByText('The server does not know you any more').waitFor();
+  await dialog.getByText('Your session has ended').waitFor();
   await signIn('c');
   await dialog.waitFor({ state: 'detached' });
   await save();

@@ -1,9 +1,10 @@
 // Reads and writes whole directories of the v2 API, for export, copy and import. v3/bulk.js has
 // functions of the same names. A note is a sentence for the user, or empty.
 import { flatten, isV3Export } from './answers.js';
-import { checkPath, codes, decode, keyURL, makeDir, parse, request, withHidden, write } from './api.js';
+import { checkPath, codes, decode, keyURL, makeDir, parse, read, request, withHidden, write } from './api.js';
 import { itemsBelow, itemsIn } from './items.js';
 import { fromText, inside } from './names.js';
+import { despiteRenewals } from './renewals.js';
 import { hiddenNote } from './text.js';
 
 // readAll asks for a directory and everything below it, with hidden keys if the user may list them.
@@ -61,13 +62,14 @@ export async function existing(dir) {
 }
 
 // writeAll writes changes in their order, and yields {written: count} after each request. If a key
-// is no longer at its prevIndex (0: absent), it yields {stale: key} instead.
+// is no longer as the preview found it, it yields {stale: key} instead.
 /** @type {Bulk['writeAll']} */
 export async function* writeAll(changes, signal) {
-  for (const { key, dir, bytes = '', ttl, prevIndex } of changes) {
+  for (const { key, dir, bytes = '', ttl, replaces } of changes) {
     try {
-      const conditions = prevIndex ? { prevIndex } : { prevExist: false };
-      await (dir ? makeDir(key, ttl, signal) : write(key, bytes, conditions, ttl, signal));
+      if (dir) await makeDir(key, ttl, signal);
+      else if (!replaces) await write(key, bytes, { prevExist: false }, ttl, signal);
+      else await despiteRenewals(read, decode(replaces), (now) => write(key, bytes, { prevIndex: now.modifiedIndex }, ttl, signal));
     } catch (error) {
       if (![codes.exists, codes.compareFailed, codes.notFound].includes(error.code)) throw error;
       if (!dir) return yield { stale: key };

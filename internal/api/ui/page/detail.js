@@ -47,7 +47,9 @@ function natureOf({ api, tree, name, denied }) {
     else if (kind !== 'key' && key.startsWith(name + '/')) kind = 'dir';
     return kind !== before || (key === name && isLarge(found?.size));
   }
-  return { read: async (_, last) => ({ ...await look(last), name }), concerns, denied };
+  /** @param {Found} found KeyView does not read a large value, and so does not see its renewals */
+  const pause = (found) => (isLarge(found.size) ? renewalPause({ key: name, ...found }) : 0);
+  return { read: async (_, last) => ({ ...await look(last), name }), concerns, pause, denied };
 }
 
 // Expiry says so if a directory has a TTL, or if a name lies in such a directory.
@@ -63,9 +65,10 @@ function Expiry({ api, tree, name, dir }) {
     ${answer?.above && html`<p>This ${dir ? 'directory' : 'key'} expires with a directory above it, which has a TTL.</p>`}`;
 }
 
-// Detail shows a key or a directory. reveal opens the way to it in the tree.
-/** @param {DetailProps & {shares: string[], reveal(): Promise<void>, showHidden(): void}} props */
-export function Detail({ shares, reveal, showHidden, ...rest }) {
+// Detail shows a key or a directory. reveal opens the way to it in the tree. foundDir gets the name if
+// it is a directory, which the tree does not know of a hidden one.
+/** @param {DetailProps & {shares: string[], reveal(): Promise<void>, showHidden(): void, foundDir(name?: string): void}} props */
+export function Detail({ shares, reveal, showHidden, foundDir, ...rest }) {
   const { api, other, name, denied, tree, tree: { hidden } } = rest;
   const roots = tree.rootsBelow(name); // of a directory that only leads to the keys that the user may read
   const [saves, saved] = useReducer((n) => n + 1, 0);
@@ -74,6 +77,7 @@ export function Detail({ shares, reveal, showHidden, ...rest }) {
   const now = answer?.name === name ? answer : {};
   const mayExpire = api.expiryOf && now.name && !now.missing && !roots && name !== api.names.top;
   useLayoutEffect(() => { if (now.at) location.replace(api.names.link(now.at)); }, [now.at]);
+  useLayoutEffect(() => foundDir(now.dir ? name : undefined), [now.dir, name]);
   return html`
     <section class="detail" aria-label="Key">
       <h1>${name === api.names.top ? (roots ? 'Your keys' : 'All keys') : html`<${Crumbs} names=${api.names} name=${name} />`}</h1>

@@ -3,6 +3,7 @@ import { useLayoutEffect } from 'preact';
 import { codes, isAbsent, isGap, ownDrafts, removed, visit } from './api.js';
 import { listen } from './live.js';
 import { outcomeText } from './outcome.js';
+import { despiteRenewals } from './renewals.js';
 import { left, pretty, sameBytes } from './text.js';
 
 // An editor in a browser ends its lines with \n. toEditor says whether a value can come back as it was.
@@ -23,6 +24,7 @@ class Editing {
   /** @type {(error: Failure) => void} */ denied = () => {};
   // doubts are the values of saves whose outcome is unknown, each with the text in the editor.
   /** @type {Map<string | null, string>} */ doubts = new Map();
+  /** @type {ReturnType<typeof toEditor> | null} */ earlier = null; // the value from the history that the draft began as
   text = toEditor('');
   draft = '';
   note = '';
@@ -75,13 +77,13 @@ class Editing {
   // discard drops the user's text, and with it a conflict.
   discard() {
     if (this.theirs) this.show(this.theirs);
-    else this.set({ draft: this.text.shown });
+    else this.set({ draft: this.text.shown, earlier: null });
   }
 
   /** @param {Decoded} node */
   show(node, note = '') {
     const text = this.layOut(node);
-    this.set({ node, text, draft: text.shown, theirs: null, gone: false, note });
+    this.set({ node, text, draft: text.shown, earlier: null, theirs: null, gone: false, note });
   }
 
   // layOut returns a value as the editor shows it.
@@ -105,8 +107,15 @@ class Editing {
     return this.node?.expiration || this.node?.lease ? ', without a TTL' : '';
   }
 
+  // origin is the text whose line ends the draft gets when it is saved.
+  get origin() {
+    return this.earlier ?? this.text;
+  }
+
   get dirty() {
-    return !!this.node && this.node.text !== null && this.draft !== this.text.shown;
+    if (!this.node || this.node.text === null) return false;
+    if (this.earlier) return this.draft.replaceAll('\n', this.earlier.end) !== this.node.text;
+    return this.draft !== this.text.shown;
   }
 
   // told takes an event, or the result of a read, in any order. During a save, the newest one waits.
@@ -146,7 +155,7 @@ class Editing {
     const sent = this.doubts.get(node.text);
     this.doubts.clear(); // their conditions no longer hold
     if (sent !== undefined) this.saved(node, sent);
-    else if (node.text !== null && node.text === this.node?.text) {
+    else if (this.node && sameBytes(node, this.node)) {
       this.set({ node, theirs: null, gone: false, note: this.gone ? '' : this.note });
     } else if (this.dirty) this.set({ theirs: node, gone: false, note: '' });
     else this.show(node, this.node ? 'It has just been changed.' : '');
@@ -161,20 +170,15 @@ class Editing {
     if (gaps === this.gaps) this.told(event); // another read follows a gap
   }
 
-  // again looks for a change that has no event, such as a refreshed TTL.
-  again() {
-    return this.read().catch(() => {});
-  }
-
   async save(over = this.node) {
     if (!over || this.saving) return;
-    const conditions = this.gone ? { prevExist: false } : { prevIndex: over.modifiedIndex };
     const { draft: sent, gaps } = this;
-    const value = sent.replaceAll('\n', this.text.end);
+    const value = sent.replaceAll('\n', this.origin.end);
     this.set({ saving: true, note: '' });
     try {
-      const ttl = this.gone ? 0 : left(over);
-      const node = await this.api.write(this.name, value, conditions, ttl, null);
+      const { read, write } = this.api;
+      const node = await (this.gone ? write(this.name, value, { prevExist: false }, 0, null)
+        : despiteRenewals(read, over, (now) => write(this.name, value, { prevIndex: now.modifiedIndex }, left(now), null)));
       if (gaps === this.gaps) this.missed = false;
       this.saved({ ...node, text: value, bytes: new TextEncoder().encode(value) }, sent);
     } catch (error) {

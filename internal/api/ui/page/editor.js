@@ -41,7 +41,7 @@ export function Editor({ edit, writable }) {
     if (writable && edit.dirty && !edit.theirs) edit.save();
   }
   return html`
-    ${edit.text.mixed && html`<p>Its lines end in different ways. Saving makes them all end alike.</p>`}
+    ${edit.origin.mixed && html`<p>Its lines end in different ways. Saving makes them all end alike.</p>`}
     <div class="code ${long ? 'long' : colours ? 'coloured' : ''}">
       <pre aria-hidden="true">${colours?.map(([kind, text]) => (
         kind ? html`<span class=${kind}>${text}</span>` : text)) ?? copy}${'\n'}</pre>

@@ -49,7 +49,7 @@ export const itemsOf = (entries, v3 = false) => entries.flatMap(flatten).flatMap
   return entry.nodes?.length && !item.ttl ? [] : [item];
 });
 
-// itemsBelow lists what is below a node of the v2 API, after the node itself if that expires.
+// itemsBelow lists what is below a node of the v2 API, after the node itself if that expires or is empty.
 /** @param {KeyNode} root */
 export function itemsBelow(root) {
   const { dir, nodes } = root;
@@ -60,7 +60,7 @@ export function itemsBelow(root) {
     return { ...item, name: item.name.slice(top.length) };
   });
   const ttl = ttlOf(root);
-  return ttl ? [{ name: '', dir: true, ttl }, ...below] : below;
+  return ttl || !below.length ? [{ name: '', dir: true, ttl }, ...below] : below;
 }
 
 // itemsIn reads a file: what `pando export` or curl saved, a list of {key, value}, or nested names.

@@ -3,7 +3,8 @@ import { html, useState } from 'preact';
 import { Dialog } from './dialogs.js';
 import { nameField } from './namefield.js';
 import { explained } from './outcome.js';
-import { surroundingsOf } from './surroundings.js';
+import { despiteRenewals } from './renewals.js';
+import { none, surroundingsOf } from './surroundings.js';
 import { left } from './text.js';
 
 /** @typedef {{api: Api, edit: Editing & {node: Decoded}, close(): void}} Props */
@@ -15,23 +16,44 @@ async function expiresElsewhere(api, node) {
   return (await surroundingsOf(api, node.key)).expiresInShare(api.names.asBytes(node.key));
 }
 
+// expiresWithDirectory reports whether a directory above a key has a TTL, as far as the user may know.
+/** @param {Api} api @param {string} key */
+async function expiresWithDirectory(api, key) {
+  const { expiresAbove } = await surroundingsOf(api, key).catch(() => none);
+  return expiresAbove(api.names.asBytes(key));
+}
+
+// effectOf says how a new name changes the life of a key, if it does.
+/** @param {Api} api @param {string} from @param {string} to */
+async function effectOf(api, from, to) {
+  if (api.names.parent(from) === api.names.parent(to)) return '';
+  if (await expiresWithDirectory(api, to)) return 'Under that name, the key expires with a directory that has a TTL.';
+  return await expiresWithDirectory(api, from) ? 'Under that name, the key no longer expires with its directory.' : '';
+}
+
 // move reads the key again, because its TTL may have been renewed without an event.
 /** @param {Api} api @param {string} from @param {string} to @param {AbortSignal} signal */
 async function move(api, from, to, signal) {
-  if (!to || to === from || to === api.names.top) throw new Error('give it a new name');
   const node = await api.read(from);
   if (await expiresElsewhere(api, node)) {
     throw new Error('this shared key expires through the other API. Rename it there');
   }
-  await api.rename(node, to, signal);
+  await despiteRenewals(api.read, node, (current) => api.rename(current, to, signal));
 }
 
 /** @param {Props} props */
 export function Rename({ api, edit, close }) {
   const { proposed, help, keyOf } = nameField(api.names, edit.name);
+  const [warnedOf, setWarnedOf] = useState(''); // the new name whose effect the user has been told
   /** @param {Fields} fields @param {AbortSignal} signal */
   async function rename({ name }, signal) {
     const to = keyOf(name);
+    if (!to || to === edit.name || to === api.names.top) throw new Error('Not renamed: give it a new name.');
+    const effect = to !== warnedOf && await effectOf(api, edit.name, to);
+    if (effect) {
+      setWarnedOf(to);
+      throw new Error(`${effect} Press Rename again to accept that.`);
+    }
     await explained('renamed', move(api, edit.name, to, signal));
     return api.names.link(to);
   }
@@ -41,21 +63,20 @@ export function Rename({ api, edit, close }) {
       <label>New name <input name="name" defaultValue=${proposed} spellcheck="false" autocomplete="off"
         required autofocus /></label>
       ${help}
-      <p class="dim">The key keeps its value and its ${api.version === 'v2' ? 'TTL' : 'lease'}.${' '}
+      <p class="dim">The key keeps its value and its own ${api.version === 'v2' ? 'TTL' : 'lease'}.${' '}
         Its history stays under the old name.</p>
     <//>`;
 }
 
-// ChangeTTL changes a key only if it has the text that it had when the dialog was opened.
+// ChangeTTL changes a key only if it has the value that it had when the dialog was opened.
 /** @param {Props} props */
 export function ChangeTTL({ api, edit, close }) {
   const [seen] = useState(edit.node);
   const [seconds] = useState(left(seen) || '');
   /** @param {Fields} fields @param {AbortSignal} signal */
   async function change({ ttl }, signal) {
-    const node = await api.read(edit.name);
-    await explained('changed', api.setTTL(node.text === seen.text ? node : seen, ttl, signal));
-    await edit.again();
+    await explained('changed', despiteRenewals(api.read, seen, (current) => api.setTTL(current, ttl, signal)));
+    await edit.read().catch(() => {}); // the watch tells the change too
     edit.set({ note: ttl ? 'The TTL was changed.' : 'The key has no TTL now.' });
   }
   return html`

@@ -13,6 +13,13 @@ const loadAccessView = async () => (await import('./access/view.js')).AccessView
 const rightsPause = 5000; // ms between two looks at the roles of a user who may read nothing
 const whoAreYou = 'This server wants to know who you are.';
 
+// whySignIn explains that the server has refused the user's login. v3 does not say why a token has ended.
+/** @param {Session} session */
+function whySignIn({ user, login }) {
+  if (login.token) return 'Your session has ended. A restart of the server can cause that, or a change of users or roles.';
+  return user ? 'The server does not know you any more.' : whoAreYou;
+}
+
 /** @param {Api} api */
 const sessionOf = async (api) => (await import('./access/session.js')).sessionOf(api);
 
@@ -92,7 +99,7 @@ function useTree({ api, at, begun }, setNote, setAsking) {
   function failed(error) {
     if (!error.denied) return setNote(error.message);
     renewal.current ??= recheck(error).catch(({ denied, message }) => {
-      const why = session.user ? 'The server does not know you any more.' : whoAreYou;
+      const why = whySignIn(session);
       // A guest's directory can be refused because it is shared. The others still open.
       const onArrival = denied && !tree.begun && !tree.roots.length;
       setAsking({ sign: denied ? why : message, onArrival });
@@ -165,6 +172,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
   const [removal, setRemoval] = useState(/** @type {Removal | null} */ (null));
   const [shares, setShares] = useState(/** @type {string[]} */ ([]));
   const [unsaved, setUnsaved] = useState(/** @type {string[]} */ ([]));
+  const [openDir, setOpenDir] = useState(/** @type {string | undefined} */ (undefined));
   const [searches, searchAgain] = useReducer((n) => n + 1, 0);
   const { draft, make, close } = useNewKey(api);
   const { tree, failed, reveal } = useTree({ api, at, begun }, setNote, setAsking);
@@ -193,7 +201,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
   /** @param {string} key */
   const open = (key, more = false) => (more ? tree.load(key, true) : tree.toggle(key)).catch(failed);
   const showHidden = useHidden(api, tree, failed);
-  const isDir = shown && (tree.dirs.has(shown) || tree.find(shown)?.dir);
+  const isDir = shown && (shown === openDir || tree.dirs.has(shown) || tree.find(shown)?.dir);
   return html`
     ${follows && html`
       <${View} of="Follow" api=${api} tree=${tree} hiddenKey=${hiddenKey} lost=${cluster.lost} state=${setLive} denied=${failed} />`}
@@ -211,7 +219,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
     <main class=${view ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
       <nav aria-label="Tree">
         ${v3 === 'used' && html`<${Choice} home=${names.home} />`}
-        <${Tools} api=${api} tree=${tree} at=${at} canWrite=${canWrite} make=${make} showHidden=${showHidden} />
+        <${Tools} api=${api} tree=${tree} above=${nearest(tree, at.key, !!isDir)} canWrite=${canWrite} make=${make} showHidden=${showHidden} />
         ${session.note && html`<p class="note" role="status">${session.note}</p>`}
         <${TreeView} tree=${tree} shares=${shares} unsaved=${unsaved} selected=${at.key} select=${go} open=${open} />
         ${v3 === 'unused' && html`<a class="foot" href="#v3">Keys of the v3 API</a>`}
@@ -224,7 +232,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
           hidden=${tree.hidden} showHidden=${showHidden} />`}
       ${shown && mayRead && html`<${View} of="Detail" api=${api} tree=${tree} name=${shown} shares=${shares}
         reveal=${() => reveal(shown)} canWrite=${canWrite} denied=${failed} make=${make} other=${other} showHidden=${showHidden}
-        gone=${setRemoval} goUp=${() => go(names.parent(shown))} />`}
+        gone=${setRemoval} foundDir=${setOpenDir} goUp=${() => go(names.parent(shown))} />`}
     </main>`;
 }
 
@@ -236,10 +244,9 @@ const Choice = ({ home }) => html`
     <a href="#v3" aria-current=${home === '#v3'}>v3 keys</a>
   </div>`;
 
-// Tools are the buttons above the tree.
-/** @param {Pick<DetailProps, 'api' | 'canWrite' | 'make'> & {tree: Tree, at: Place, showHidden(shown: boolean): void}} props */
-function Tools({ api, tree, at, canWrite, make, showHidden }) {
-  const above = nearest(tree, at.key);
+// Tools are the buttons above the tree. above is the directory that they propose.
+/** @param {Pick<DetailProps, 'api' | 'canWrite' | 'make'> & {tree: Tree, above: string, showHidden(shown: boolean): void}} props */
+function Tools({ api, tree, above, canWrite, make, showHidden }) {
   /** @param {Targeted<HTMLInputElement>} event */
   const choose = (event) => showHidden(event.target.checked);
   return html`
@@ -252,9 +259,9 @@ function Tools({ api, tree, at, canWrite, make, showHidden }) {
 }
 
 // nearest is the directory that a new key most likely belongs in.
-/** @param {Tree} tree @param {string} [key] */
-function nearest(tree, key) {
-  if (key) return tree.find(key)?.dir ? key : tree.names.parent(key);
+/** @param {Tree} tree @param {string | undefined} key @param {boolean} isDir */
+function nearest(tree, key, isDir) {
+  if (key) return isDir ? key : tree.names.parent(key);
   const dirs = tree.roots.filter(({ kind }) => kind === 'dir').map((root) => root.key);
   return dirs.find((dir) => !dir.startsWith('/_')) ?? dirs[0] ?? tree.names.top; // a team also has /_locks/TEAM
 }

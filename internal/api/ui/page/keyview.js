@@ -1,5 +1,4 @@
 import { html, useEffect, useLayoutEffect, useState } from 'preact';
-import { now } from './api.js';
 import { download } from './download.js';
 import { editingOf } from './editing.js';
 import { Conflict, Editor, Format } from './editor.js';
@@ -7,9 +6,11 @@ import { Later } from './later.js';
 import { Countdown } from './listing.js';
 import { useCurrent } from './live.js';
 import { RemoveKey } from './remove.js';
-import { duration, hex, left, maxShown, size as sizeOf } from './text.js';
+import { hex, maxShown, size as sizeOf } from './text.js';
 
 /** @typedef {'Rename' | 'ChangeTTL' | 'RemoveKey'} Question */
+
+const renewalPoll = 2000; // ms between two reads of a key that has a TTL
 
 export const isLarge = (size = 0) => size > maxShown;
 
@@ -25,19 +26,20 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
 
   useLayoutEffect(() => e.enter(() => render((n) => n + 1), denied), []);
   useLayoutEffect(() => e.distrust(), [tree]);
-  // An event brings the new value, so it needs no read.
-  const source = { read: async () => large || e.read(), concerns: () => false, denied };
-  const { error } = useCurrent(source, [tree, tree.begun, large]);
+  // An event brings the new value, so it needs no read. The renewal of a TTL makes no event.
+  const timed = !!e.node?.expiration && !e.gone;
+  const source = { read: async () => large || e.read(), concerns: () => false, pause: () => (timed ? renewalPoll : 0), denied };
+  const { error } = useCurrent(source, [tree, tree.begun, large, timed]);
   useEffect(() => { if (e.saves) saved(); }, [e.saves]);
 
   async function save() {
     const { bytes } = await api.read(name);
     download(new Blob([bytes]), api.names.base(name));
   }
-  // ask opens a dialog. A large value is read only now.
+  // ask opens a dialog. A large value is read only now, and Set TTL proposes the time that is left now.
   /** @param {Question} question */
   function ask(question) {
-    if (large) e.read().then(() => e.node && setAsking(question), failed);
+    if (large || (timed && question === 'ChangeTTL')) e.read().then(() => e.node && setAsking(question), failed);
     else setAsking(question);
   }
   function removed() {
@@ -89,25 +91,13 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
     ${dialog}`;
 }
 
-const overdue = 2000; // ms that a key may still be there after its time
-
 /** @param {{edit: Editing & {node: Decoded}}} props */
 function Facts({ edit }) {
   const { node, draft, gone } = edit;
-  const [at, setAt] = useState(now());
-  useEffect(() => {
-    const { expiration } = node;
-    if (!expiration || gone) return undefined;
-    const timer = setInterval(() => {
-      setAt(now());
-      if (now() - Date.parse(expiration) > overdue) edit.again();
-    }, 1000);
-    return () => clearInterval(timer);
-  }, [node.expiration, gone]);
   const verdict = useVerdict(edit.name, node.text === null ? '' : draft);
   return html`
     <p class="dim">
-      ${node.expiration && !gone && html`<strong class="ttl" title="Saving keeps this time.">expires in ${duration(left(node, at))}</strong> · `}
+      ${node.expiration && !gone && html`<strong class="ttl" title="Saving keeps this time.">expires in <${Countdown} node=${node} /></strong> · `}
       ${node.lease && !gone && html`<${edit.api.Lease} key=${node.lease} id=${node.lease} edit=${edit} /> · `}
       ${sizeOf(node.bytes.length)} · changed at ${edit.api.word} ${node.modifiedIndex}, created at ${node.createdIndex}
       ${verdict && html` · <span class=${verdict.wrong ? 'bad' : ''}>${verdict.text}</span>`}

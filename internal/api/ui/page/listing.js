@@ -72,7 +72,7 @@ export function Listing({ api, name, tree, showHidden }) {
         </th>${timed && html`<th class="time">TTL left</th>`}</tr></thead>
         <tbody>${nodes.map((node) => html`<tr key=${node.key}>
           <td class="key"><${KeyLink} api=${api} node=${node} dir=${name} /></td>
-          <td class="wide">${node.dir ? html`<span class="dim">${countOf(api, node)}</span>` : shown && html`<${Excerpt} node=${node} />`}</td>
+          <td class="wide">${node.dir ? html`<span class="dim">${countOf(api, node, tree.hidden)}</span>` : shown && html`<${Excerpt} node=${node} />`}</td>
           ${timed && html`<td class="time">${node.expiration ? html`<${Countdown} node=${node} />` : node.lease && 'has a lease'}</td>`}
         </tr>`)}</tbody>
       </table>`}
@@ -102,10 +102,12 @@ function emptyText({ names, version }, dir, mayHide = false) {
 export const KeyLink = ({ api: { names }, node, dir }) => html`
   <a href=${names.link(node.key)}><bdi>${names.within(node.dir ? names.inside(node.key) : node.key, dir)}</bdi></a>`;
 
-// countOf: v2 counts what is directly in a directory, and v3 all keys below.
-/** @param {Api} api @param {Entry} node */
-function countOf({ version }, { count }) {
-  if (!count) return count === 0 ? 'empty directory' : 'directory';
+// countOf: v2 counts what is directly in a directory, and v3 all keys below. v2 counts hidden names
+// only while they are shown.
+/** @param {Api} api @param {Entry} node @param {boolean} [hidden] */
+function countOf({ version }, { count }, hidden) {
+  if (count === undefined) return 'directory';
+  if (count === 0) return hidden === false ? 'no visible entries' : 'empty directory';
   const [one, many] = version === 'v2' ? ['entry', 'entries'] : ['key', 'keys'];
   return `${count} ${count === 1 ? one : many}`;
 }

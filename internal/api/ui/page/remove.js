@@ -4,6 +4,7 @@ import { Dialog, useOutcome } from './dialogs.js';
 import { Later } from './later.js';
 import { mayPass, useCurrent } from './live.js';
 import { explained } from './outcome.js';
+import { despiteRenewals } from './renewals.js';
 import { keyCount } from './text.js';
 
 /** @typedef {{api: Api, name: string, close(): void, done(): void, gone: DetailProps['gone']}} Props */
@@ -20,10 +21,12 @@ async function expiresUnseen(api, name) {
 /** @param {Props & {node: Decoded}} props */
 export function RemoveKey({ api, name, node, close, done, gone }) {
   const [seen] = useState(node);
-  const current = node.text !== null && node.text === seen.text ? node : seen;
   const { answer: expires } = useCurrent({ read: () => expiresUnseen(api, name) }, []);
   /** @param {Fields} _ @param {AbortSignal} signal */
-  const remove = async (_, signal) => gone({ name, index: await explained('removed', api.remove(current, signal)) });
+  async function remove(_, signal) {
+    const removal = despiteRenewals(api.read, seen, (current) => api.remove(current, signal));
+    gone({ name, index: await explained('removed', removal) });
+  }
   return html`
     <${Dialog} title=${`Remove ${api.names.title(name)}?`} action="Remove" writes
       close=${close} submit=${remove} done=${done}>

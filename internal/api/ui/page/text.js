@@ -46,8 +46,8 @@ export function duration(seconds) {
 
 // left is how many seconds a node still has; 0 if it is permanent. A key that is about to go has one.
 /** @param {Entry} node */
-export function left(node, at = now()) {
-  return node.expiration ? Math.max(1, Math.ceil((Date.parse(node.expiration) - at) / 1000)) : 0;
+export function left(node) {
+  return node.expiration ? Math.max(1, Math.ceil((Date.parse(node.expiration) - now()) / 1000)) : 0;
 }
 
 // renewalPause is after how many ms the page reads a TTL again. Its renewal makes no event.

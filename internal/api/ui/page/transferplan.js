@@ -32,7 +32,7 @@ function changesOf({ title }, items, there) {
     if (old?.dir && !item.dir) throw new Error(`${title(item.key)} is a directory, so it takes no value.`);
     if (old && !old.dir && item.dir) throw new Error(`${title(item.key)} is a key with a value, so it cannot be a directory.`);
     if (old && (item.dir || sameBytes(old, item))) return [];
-    return [{ ...item, prevIndex: old?.modifiedIndex ?? 0 }];
+    return [{ ...item, prevIndex: old?.modifiedIndex ?? 0, replaces: old }];
   });
 }
 

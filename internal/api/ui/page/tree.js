@@ -36,7 +36,7 @@ export class Tree {
   stale = false; // the next watch needs a reload first
   reloading = 0; // reloads that are under way
   begun = false;
-  empty = 'There are no keys.';
+  empty = 'There are no keys to show.';
 
   /** @param {Root[]} roots @param {() => void} changed */
   constructor(roots, changed) {

@@ -6,10 +6,10 @@ import { editingOf, toEditor } from '../editing.js';
 import { visible } from '../escapes.js';
 import { listen } from '../live.js';
 import { AskTime, Undo } from '../undo/dialog.js';
-import { choices, covers, scopeOf, titleOf } from '../undo/scopes.js';
+import { changedBy, choices, covers, scopeOf, titleOf } from '../undo/scopes.js';
 import { Gaps, Refusal } from './common.js';
 import { historyOf } from './history.js';
-import { Lines } from './lines.js';
+import { Lines, removals } from './lines.js';
 
 const [few, many] = [100, 1000]; // lines at first, and on request
 
@@ -63,7 +63,8 @@ function useHistory({ api, name, kind, saves }) {
 function putInEditor(api, name, text) {
   const edit = editingOf(api, name);
   if (!edit.allowed || typeof edit.node?.text !== 'string') return edit.set({ note: 'This key cannot be edited here.' });
-  edit.set({ draft: toEditor(text).shown, note: 'This is an earlier value. Save it if it is right.' });
+  const earlier = toEditor(text);
+  edit.set({ earlier, draft: earlier.shown, note: 'This is an earlier value. Save it if it is right.' });
   document.querySelector('textarea')?.focus();
 }
 
@@ -92,6 +93,7 @@ export function Changes(props) {
   const undo = (line) => setDialog({
     scopes: choices(api, line, shown),
     before: line.index,
+    written: removals.includes(line.action) ? undefined : changedBy(line)?.key,
     when: `before ${api.word} ${line.index}` + (line.time && ` (${new Date(line.time).toLocaleString()})`),
   });
   /** @param {string} text */

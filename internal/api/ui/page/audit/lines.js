@@ -9,7 +9,7 @@ import { Value } from './value.js';
 
 // ofTimedKeys are the actions that only happen to keys that an undo leaves alone.
 const ofTimedKeys = ['expire', 'refresh', 'revoke', 'lease-end'];
-const removals = ['delete', 'compareAndDelete', 'expire', 'revoke', 'lease-end'];
+export const removals = ['delete', 'compareAndDelete', 'expire', 'revoke', 'lease-end'];
 
 /** @param {Line} line */
 function changeOf({ action, request = '', recursive, rangeEnd, count = 0 }) {

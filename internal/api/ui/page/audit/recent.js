@@ -33,9 +33,8 @@ function Timeline({ api, period }) {
   if (!top) return remark('Loading…');
   if (top.error?.denied) return remark(onlyRoot);
   if (top.error) return remark(`The warnings cannot be read: ${top.error.message}`);
-  if (!top.recent) return remark('This member is too old to list warnings.');
-  // The member chooses the lines as `pando status` does. An older member sends only the entries.
-  const lines = top.lines ?? top.recent;
+  // The member chooses the lines as `pando status` does. Before its first leader, it sends only the entries.
+  const lines = top.lines ?? top.recent ?? [];
   const shown = whole ? lines : top.brief ?? lines;
   return html`
     ${remark(lines.every((w) => w.routine) ? 'No warnings were reported.' : 'These may be over.')}

@@ -9,10 +9,12 @@ import { TooLarge } from './limits.js';
 import { moment } from './past.js';
 import { planOf } from './plan.js';
 import { Preview, changeCount, outcomeOf } from './preview.js';
+import { renameOf } from './rename.js';
 import { commandFor, scopeOf, titleOf } from './scopes.js';
 
 /**
- * @typedef {{scopes: Scope[], before: number, when: string}} Target when is before in words
+ * @typedef {{scopes: Scope[], before: number, when: string, written?: string}} Target when is before in
+ *   words, and written is the key that the change at before has written
  * @typedef {{steps: Step[], kept: number, sharedSince: number, index: number}} Planned index is that of the present
  * @typedef {{scope: Scope, text: string, complete: boolean, back: Target | null}} Outcome back undoes the undo
  */
@@ -26,16 +28,40 @@ async function checkRights(api, steps) {
   if (barred) throw new Error(`You may not change ${readable(steps[keys.indexOf(barred)].key)}.`);
 }
 
-// usePlan compares a scope before an index or revision with how it is now.
-/** @param {Api} api @param {Scope} scope @param {number} before */
+// planFor compares a scope before an index or revision with how it is now.
+/** @type {(api: Api, scope: Scope, before: number, signal: AbortSignal) => Promise<Planned>} */
+async function planFor(api, { renamedTo, ...scope }, before, signal) {
+  const { then, now } = await (await api.loadUndo()).read(scope, before - 1, signal);
+  const plan = { ...planOf(then, now), index: now.index, lacksHidden: now.lacksHidden };
+  if (!renamedTo) return plan;
+  const other = await planFor(api, { key: renamedTo }, before, signal);
+  return {
+    ...other, steps: [...other.steps, ...plan.steps], kept: other.kept + plan.kept, sharedSince: other.sharedSince + plan.sharedSince,
+  };
+}
+
+// useRename returns the scope of both names if a target is half of a rename, and null if it is not or
+// that cannot be found out. It returns undefined until it knows.
+/** @param {Api} api @param {string | undefined} written @param {number} index */
+function useRename(api, written, index) {
+  const [rename, setRename] = useState(/** @type {Scope | null | undefined} */ (written ? undefined : null));
+  useLayoutEffect(() => {
+    const abort = new AbortController();
+    if (written) renameOf(api, written, index, abort.signal).catch(() => null).then(setRename);
+    return () => abort.abort();
+  }, []);
+  return rename;
+}
+
+// usePlan returns the plan for a scope, once there is a scope and the user may make all steps.
+/** @param {Api} api @param {Scope | undefined} scope @param {number} before */
 function usePlan(api, scope, before) {
   const [found, setFound] = useState(/** @type {{scope?: Scope, plan?: Planned, error?: Failure}} */ ({}));
   useLayoutEffect(() => {
+    if (!scope) return undefined;
     const abort = new AbortController();
-    api.loadUndo()
-      .then((undo) => undo.read(scope, before - 1, abort.signal))
-      .then(({ then, now }) => ({ plan: { ...planOf(then, now), index: now.index, lacksHidden: now.lacksHidden } }))
-      .then((found) => checkRights(api, found.plan.steps).then(() => found))
+    planFor(api, scope, before, abort.signal)
+      .then((plan) => checkRights(api, plan.steps).then(() => ({ plan })))
       .catch((error) => ({ error }))
       .then((result) => abort.signal.aborted || setFound({ scope, ...result }));
     return () => {
@@ -49,9 +75,13 @@ function usePlan(api, scope, before) {
 // Undo shows what it would change, and then writes that. Closing the dialog stops the writes.
 // report is called when the last one has ended.
 /** @param {Target & {api: Api, close(): void, report(outcome: Outcome): void}} props */
-export function Undo({ api, scopes, before, when, close, report }) {
-  const [scope, setScope] = useState(scopes[0]);
-  const { plan, error } = usePlan(api, scope, before);
+export function Undo({ api, scopes: given, before, when, written, close, report }) {
+  const rename = useRename(api, written, before);
+  const [offered] = useState(given); // a new scope would begin a new comparison
+  const scopes = rename ? [rename, ...offered] : offered;
+  const [chosen, setScope] = useState(/** @type {Scope | null} */ (null));
+  const scope = chosen ?? scopes[0];
+  const { plan, error } = usePlan(api, rename === undefined ? undefined : scope, before);
   const [progress, setProgress] = useState(-1); // steps behind it, once it has begun
   const count = plan?.steps.length ?? 0;
 
@@ -85,6 +115,7 @@ export function Undo({ api, scopes, before, when, close, report }) {
       writes cancel=${writing ? 'Stop' : count || !plan && !error ? 'Cancel' : 'Close'}>
       <p tabindex="-1" autofocus>Put <strong><bdi>${titleOf(scope)}</bdi></strong> back as it was ${when}.
         ${' '}That also undoes all later changes there.</p>
+      ${rename && html`<p>That change was a rename of <bdi>${readable(rename.key)}</bdi>.</p>`}
       ${scopes.length > 1 && html`<${Choice} scopes=${scopes} chosen=${scope} choose=${setScope} disabled=${writing} />`}
       ${!plan && !error && html`<p role="status">Comparing…</p>`}
       ${error && html`<${Refusal} error=${error} ...${commandFor(api, scope, before)} />`}
@@ -128,18 +159,25 @@ const proposed = 10 * 60 * 1000; // ms ago
 /** @param {number} ms */
 const localTime = (ms) => new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toISOString().slice(0, 19);
 
-// AskTime asks for the time to go back to, for when the history has no line to begin with.
+// targetAt returns the target of an undo that goes back to a time.
+/** @type {(api: Api, scope: Scope, date: Date) => Promise<Target>} */
+async function targetAt(api, scope, date) {
+  const { index, revision } = await moment(api.request, 'time=' + date.toISOString());
+  const before = (api.version === 'v2' ? index : revision) + 1;
+  if (before === 1 && api.version === 'v3') throw new Error('There were no v3 keys yet at that time.');
+  return { scopes: [scope], before, when: `on ${date.toLocaleString()}` };
+}
+
+// AskTime asks for the time to go back to, for when the history has no line to begin with. If the past
+// does not reach back to the usual proposal, it proposes the present.
 /** @param {{api: Api, scope: Scope, close(): void, chosen(target: Target): void}} props */
 export function AskTime({ api, scope, close, chosen }) {
-  const [first] = useState(() => localTime(now() - proposed));
+  const [first, setFirst] = useState(() => localTime(now() - proposed));
+  useLayoutEffect(() => {
+    targetAt(api, scope, new Date(first)).catch(() => setFirst(localTime(now() + 1000))); // localTime rounds down
+  }, []);
   /** @param {Fields} fields */
-  async function find({ time }) {
-    const date = new Date(time);
-    const { index, revision } = await moment(api.request, 'time=' + date.toISOString());
-    const before = (api.version === 'v2' ? index : revision) + 1;
-    if (before === 1 && api.version === 'v3') throw new Error('There were no v3 keys yet at that time.');
-    return { scopes: [scope], before, when: `on ${date.toLocaleString()}` };
-  }
+  const find = ({ time }) => targetAt(api, scope, new Date(time));
   return html`
     <${Dialog} title="Go back to a time" action="Show what would change" close=${close} submit=${find} done=${chosen}>
       <label>Time, in your time zone

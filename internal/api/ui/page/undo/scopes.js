@@ -40,7 +40,8 @@ export function choices(api, line, shown) {
 }
 
 /** @param {Scope} scope */
-export function titleOf({ key, prefix }) {
+export function titleOf({ key, prefix, renamedTo }) {
+  if (renamedTo) return `${readable(key)} and ${readable(renamedTo)}`;
   if (!prefix) return readable(key);
   return key ? readable(key) + '*' : 'everything';
 }

@@ -1,10 +1,10 @@
 // Undo for the v2 API. v3.js has functions of the same names.
 import {
-  asDir, codes, decode, keyURL, makeDir, opOn, remove, request, session, transact, write as writeKey, written,
+  asDir, codes, decode, keyURL, makeDir, opOn, permits, remove, request, session, transact, write as writeKey, written,
 } from '../api.js';
 import { readable, toName } from '../escapes.js';
 import { checkSize } from './limits.js';
-import { nodeAt, treeAt } from './past.js';
+import { above, nodeAt, treeAt } from './past.js';
 
 const atOnce = 4; // requests: a browser allows six connections, and the page's watch has one
 const batchSize = 128; // steps in one transaction: the default of --max-txn-ops
@@ -33,6 +33,27 @@ export async function read({ key }, index, signal) {
 export async function keyAt(key, index, signal) {
   return (await nodeAt(request, key, { limit: 1, index: index < Infinity ? index : undefined }, signal)).node ?? null;
 }
+
+// removedWith returns the keys that were removed by the transaction that has created a key at an index,
+// as far as the user may read them. It searches the directories above the key, the nearest first.
+/** @type {Undo['removedWith']} */
+export async function removedWith(key, index, signal) {
+  const { node, past } = await nodeAt(request, key, { limit: 1, values: false, index: index - 1 }, signal);
+  const inTransaction = past.index < index - 1; // there is no state between the writes of a transaction
+  if (node || !inTransaction) return [];
+  const dirs = ['/', ...above(key)].filter((dir) => permits(session.grants, asDir(toName(dir))));
+  for (const dir of dirs.reverse()) {
+    const before = await treeAt({ request, session }, dir, { index: index - 1, values: false }, signal);
+    const after = await treeAt({ request, session }, dir, { index, values: false }, signal);
+    const remaining = new Set(filesOf(after));
+    const removed = filesOf(before).filter((name) => !remaining.has(name));
+    if (removed.length) return removed;
+  }
+  return [];
+}
+
+/** @param {Snapshot} state */
+const filesOf = ({ nodes }) => nodes.filter((node) => !node.dir).map((node) => node.key);
 
 // exists reports whether a scope had any keys at an index.
 /** @type {Undo['exists']} */

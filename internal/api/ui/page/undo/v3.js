@@ -1,8 +1,9 @@
 // Undo for the v3 API. v2.js describes the exported functions.
+import { removed, rootOf } from '../api.js';
 import { forURL } from '../escapes.js';
-import { decode, nodeOf, probe, request, session, transact } from '../v3/api.js';
+import { decode, nodeOf, probe, request, session, transact, watch } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
-import { end } from '../v3/names.js';
+import * as names from '../v3/names.js';
 import { checkSize } from './limits.js';
 import { moment, pathInV2, shares, tooLongAgo, treeAt } from './past.js';
 
@@ -29,9 +30,22 @@ export async function keyAt(key, revision, signal) {
   return (await keysAt({ key }, revision < Infinity ? revision : undefined, signal)).nodes[0] ?? null;
 }
 
+// removedWith reads the events of the revision, in the part of the user's tree that has the key.
+/** @type {Undo['removedWith']} */
+export async function removedWith(key, revision, signal) {
+  const root = rootOf({ names, roots: session.roots }, key);
+  if (!root || await exists({ key }, revision - 1, signal)) return [];
+  const keys = [];
+  for await (const event of watch({ tree: { index: revision - 1, roots: [root] }, signal, begun() {} })) {
+    if (!event.node || event.node.modifiedIndex !== revision) break;
+    if (removed(event)) keys.push(event.node.key);
+  }
+  return keys;
+}
+
 /** @type {Undo['exists']} */
 export async function exists({ key, prefix }, revision) {
-  const range = prefix ? { key: btoa(key || '\0'), range_end: btoa(end(key)) } : { key: btoa(key) };
+  const range = prefix ? { key: btoa(key || '\0'), range_end: btoa(names.end(key)) } : { key: btoa(key) };
   return !!(await probe('kv/range', { ...range, revision, count_only: true })).count;
 }
 

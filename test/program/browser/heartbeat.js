@@ -1,0 +1,91 @@
+// A service renews the TTL of its v2 key, which makes no event.
+const assert = require('node:assert/strict');
+const { runCases } = require('./cases.js');
+const { get, hold, put } = require('./page.js');
+
+/** @typedef {import('./cases.js').Actor} Actor */
+
+/** @param {string} url @param {string} key */
+const renew = (url, key) => put(url, key, { refresh: 'true', prevExist: 'true', ttl: '9000' });
+
+// register writes a key with a TTL, and opens it.
+/** @param {Actor} actor @param {string} key */
+async function register({ url, show, sees }, key, value = 'up') {
+  await put(url, key, { value, ttl: '3000' });
+  await show(key);
+  await sees(/expires in \d+ min/);
+}
+
+// overtake runs start(), and changes the key between the page's last read and the write that start() causes.
+/** @param {Actor} actor @param {() => unknown} start @param {() => unknown} change */
+const overtake = ({ page }, start, change) => hold(page, /prevIndex=|\/v2\/txn/, start, change);
+
+/** @param {Actor} actor */
+async function showsTheRenewedTime(actor) {
+  const { page, url, dialog, click, sees } = actor;
+  await register(actor, '/svc/shown', '\0 is no text');
+  await renew(url, '/svc/shown');
+  await sees('expires in 2 h');
+  assert.equal(await page.getByText('It has just been changed.').count(), 0);
+  await put(url, '/svc/shown', { refresh: 'true', ttl: '90000' });
+  await click('Set TTL');
+  assert.ok(Number(await dialog.getByLabel('Expires after').inputValue()) > 80000);
+}
+
+/** @param {Actor} actor */
+async function remove(actor) {
+  const { url, dialog, click, sees } = actor;
+  await register(actor, '/svc/removed');
+  await click('Remove');
+  await overtake(actor, () => dialog.locator('.primary').press('Enter'), () => renew(url, '/svc/removed'));
+  await sees('Removed /svc/removed');
+  assert.equal(await get(url, '/svc/removed'), undefined);
+}
+
+/** @param {Actor} actor */
+async function anotherValueIsNoRenewal(actor) {
+  const { url, dialog, click, sees } = actor;
+  await register(actor, '/svc/taken');
+  await click('Remove');
+  await overtake(actor, () => dialog.locator('.primary').press('Enter'), () => put(url, '/svc/taken', { value: 'other', ttl: '3000' }));
+  await sees('Not removed: somebody has changed it meanwhile.');
+  assert.equal((await get(url, '/svc/taken')).value, 'other');
+}
+
+/** @param {Actor} actor */
+async function saveRenameAndSetTTL(actor) {
+  const { page, url, dialog, value, click, sees } = actor;
+  const confirm = () => dialog.locator('.primary').press('Enter');
+  await register(actor, '/svc/a');
+  await value.fill('mine');
+  await overtake(actor, () => click('Save'), () => renew(url, '/svc/a'));
+  await sees('Saved.');
+  assert.ok((await get(url, '/svc/a')).ttl > 8000);
+
+  await click('Set TTL');
+  await dialog.getByLabel('Expires after').fill('3000');
+  await overtake(actor, confirm, () => renew(url, '/svc/a'));
+  await sees('The TTL was changed.');
+  assert.ok((await get(url, '/svc/a')).ttl <= 3000);
+
+  await click('Rename');
+  await dialog.getByLabel('New name').fill('/svc/b');
+  await overtake(actor, confirm, () => renew(url, '/svc/a'));
+  await page.waitForURL(/svc\/b$/);
+  const moved = await get(url, '/svc/b');
+  assert.ok(moved.value === 'mine' && moved.ttl > 8000);
+}
+
+/** @param {Actor} actor */
+async function importOverIt({ url, show, preview, click, sees }) {
+  await put(url, '/imported/web', { value: 'up', ttl: '3000' });
+  await show('/imported/');
+  await preview({ web: 'new' });
+  await sees('loses its TTL');
+  await renew(url, '/imported/web');
+  await click('Write 1 key');
+  await sees('1 key was written.');
+  assert.equal((await get(url, '/imported/web')).value, 'new');
+}
+
+runCases([showsTheRenewedTime, remove, anotherValueIsNoRenewal, saveRenameAndSetTTL, importOverIt]);
