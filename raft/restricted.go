@@ -68,9 +68,6 @@ func (r *restrictions) hear(m *raftpb.Message) {
 		return
 	}
 	shown := advert{takes: m.GetRejectHint() >= takesRestricted, at: r.cfg.env.now()}
-	if !shown.takes && tellsLogEnd(m) {
-		return // 1.2.0 takes restricted entries, but has no advert in these messages
-	}
 	if m.GetType() == raftpb.MsgHeartbeat || m.GetType() == raftpb.MsgVote {
 		shown.term = m.GetTerm()
 	}

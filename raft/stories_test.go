@@ -363,23 +363,18 @@ func TestCautiousMemberHeedsACandidateThatItDoesNotList(t *testing.T) {
 }
 
 func TestCautiousMemberIsNotTakenForAnOlderProgram(t *testing.T) {
-	for _, marked := range []bool{true, false} { // 1.2.0 does not mark the end of its log
-		play(t, 3, func(s *simulation, m []*simMember) {
-			s.net.drops = func(msg *raftpb.Message) bool {
-				if tellsLogEnd(msg) && msg.GetRejectHint() == 0 {
-					s.check.fail("1.2.0 would take member %d for an older program", msg.GetFrom())
-				}
-				if tellsLogEnd(msg) && !marked {
-					msg.RejectHint = nil
-				}
-				return false
+	play(t, 3, func(s *simulation, m []*simMember) {
+		s.net.drops = func(msg *raftpb.Message) bool {
+			if tellsLogEnd(msg) && msg.GetRejectHint() == 0 {
+				s.check.fail("member %d tells the end of its log without an advert", msg.GetFrom())
 			}
-			s.plan.cautious = true
-			crashAll(s)
-			s.pass(5 * time.Second)
-			s.within(time.Second, "a transaction", m[0].tryWrite(transaction, time.Second))
-		})
-	}
+			return false
+		}
+		s.plan.cautious = true
+		crashAll(s)
+		s.pass(5 * time.Second)
+		s.within(time.Second, "a transaction", m[0].tryWrite(transaction, time.Second))
+	})
 }
 
 func TestTransactionDoesNotStallADowngrade(t *testing.T) {

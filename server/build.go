@@ -449,7 +449,6 @@ func (p *parts) serve() {
 	p.run(p.rollCall.SettleMark)
 	p.run(p.rollCall.GreetUnknown)
 	p.run(p.links.ReportAbsences)
-	p.run(p.peers.AskVersions)
 	p.run(p.awaitConnection)
 	p.run(p.announceStart)
 	p.run(p.member.SettleMemberList)

@@ -98,8 +98,8 @@ func (a Abilities) AllPando() bool { return a.records.Level() > store.LevelEtcd 
 // large directory in steps, and can end a share with the keys in one API only.
 func (a Abilities) FullShares() bool { return a.records.Level() >= store.LevelChecked }
 
-// HasFirstRelease reports whether any member's record has the level of Pando 1.0. Such a member is
-// kept out, but entries are still applied by this level, as they were when old logs were written.
+// HasFirstRelease reports whether any member's record has the level of Pando 1.0. Entries are
+// then applied by this level, as they were when old logs were written.
 func (a Abilities) HasFirstRelease() bool {
 	return slices.ContainsFunc(a.members(), MayRunFirstRelease)
 }

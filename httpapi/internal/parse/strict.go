@@ -2,13 +2,12 @@ package parse
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	jsoniter "github.com/json-iterator/go"
 )
@@ -34,32 +33,11 @@ func atEnd(in *jsoniter.Iterator) bool {
 	return in.Error == io.EOF
 }
 
-// checkEscapedStrings looks at each string from its first escape on. There, json-iterator lets
-// control characters pass, and silently replaces half of a surrogate pair.
-func checkEscapedStrings(data []byte) error {
-	for i := bytes.IndexByte(data, '\\'); i >= 0; i = bytes.IndexByte(data, '\\') {
-		var first, second rune
-		first, data = cutEscape(data[i:])
-		if utf16.IsSurrogate(first) {
-			second, data = cutEscape(data)
-			if utf16.DecodeRune(first, second) == utf8.RuneError {
-				return invalidForm("the body has half of a UTF-16 surrogate pair" + otherBytes)
-			}
-		}
-		for ; len(data) > 0 && data[0] != '"' && data[0] != '\\'; data = data[1:] {
-			if data[0] < ' ' {
-				return invalidForm(notJSON)
-			}
-		}
+// checkEscapes refuses what json-iterator lets pass in a string with an escape: control characters,
+// and half of a surrogate pair.
+func checkEscapes(data jsontext.Value) error {
+	if bytes.IndexByte(data, '\\') < 0 || data.IsValid(jsontext.AllowDuplicateNames(true)) {
+		return nil
 	}
-	return nil
-}
-
-// cutEscape takes an escape off data. unit is 0 unless the escape is like \u00e9.
-func cutEscape(data []byte) (unit rune, rest []byte) {
-	if len(data) < 6 || data[0] != '\\' || data[1] != 'u' {
-		return 0, data[min(2, len(data)):]
-	}
-	number, _ := strconv.ParseUint(string(data[2:6]), 16, 16) // json-iterator refuses other digits
-	return rune(number), data[6:]
+	return cmp.Or(syntaxError(data), invalidForm("the body has half of a UTF-16 surrogate pair"+otherBytes))
 }

@@ -61,8 +61,8 @@ func Txn(text string, most int, now time.Time) (Transaction, error) {
 	if !utf8.Valid(data) {
 		return Transaction{}, invalidForm("the body is not UTF-8, as JSON has to be" + otherBytes)
 	}
-	if err := checkEscapedStrings(data); err != nil {
-		return Transaction{}, cmp.Or(syntaxError(data), err)
+	if err := checkEscapes(data); err != nil {
+		return Transaction{}, err
 	}
 	b, err := readOps(data, most, now)
 	if err != nil {

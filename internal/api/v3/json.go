@@ -18,12 +18,11 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// maxJSONDepth bounds the nesting of messages, as protobuf's own decoder does.
-const maxJSONDepth = 10_000
-
 // jsonDecoder reads requests as etcd 3.5 does. Package protojson cannot: told to allow unknown
 // fields, it also drops unknown names of enums, which turns a comparison into another one. It takes
 // most plain words for base64, and refuses spellings that clients of 3.5 send.
+//
+// Package json bounds the nesting, and with it the recursion here.
 type jsonDecoder struct{ tokens *json.Decoder }
 
 func newJSONDecoder(r io.Reader) jsonDecoder { return jsonDecoder{json.NewDecoder(r)} }
@@ -38,7 +37,7 @@ func (d jsonDecoder) Decode(request any) error {
 	if !present {
 		return err
 	}
-	if err = d.fields(m.ProtoReflect(), 0); err == io.EOF {
+	if err = d.fields(m.ProtoReflect()); err == io.EOF {
 		return io.ErrUnexpectedEOF
 	}
 	return err
@@ -58,10 +57,7 @@ func (d jsonDecoder) open(bracket json.Delim, name, kind string) (bool, error) {
 
 // fields reads an object from after its opening bracket. Unknown fields are skipped. Of a field
 // that is there twice the last counts, but rangeEnd wins over range_end wherever it stands.
-func (d jsonDecoder) fields(m protoreflect.Message, depth int) error {
-	if depth > maxJSONDepth {
-		return errors.New("the request is nested too deeply")
-	}
+func (d jsonDecoder) fields(m protoreflect.Message) error {
 	all := m.Descriptor().Fields()
 	var settled []protoreflect.FieldDescriptor
 	for d.tokens.More() {
@@ -81,7 +77,7 @@ func (d jsonDecoder) fields(m protoreflect.Message, depth int) error {
 		if field == nil {
 			err = d.tokens.Decode(new(skipped))
 		} else {
-			err = d.field(m, field, depth)
+			err = d.field(m, field)
 		}
 		if err != nil {
 			return err
@@ -97,12 +93,12 @@ type skipped struct{}
 // UnmarshalJSON implements json.Unmarshaler.
 func (*skipped) UnmarshalJSON([]byte) error { return nil }
 
-func (d jsonDecoder) field(m protoreflect.Message, field protoreflect.FieldDescriptor, depth int) error {
+func (d jsonDecoder) field(m protoreflect.Message, field protoreflect.FieldDescriptor) error {
 	m.Clear(field)
 	if field.IsList() {
-		return d.list(m, field, depth)
+		return d.list(m, field)
 	}
-	value, err := d.value(field, m.NewField(field), depth)
+	value, err := d.value(field, m.NewField(field))
 	if err != nil || !value.IsValid() {
 		return err
 	}
@@ -113,14 +109,14 @@ func (d jsonDecoder) field(m protoreflect.Message, field protoreflect.FieldDescr
 	return nil
 }
 
-func (d jsonDecoder) list(m protoreflect.Message, field protoreflect.FieldDescriptor, depth int) error {
+func (d jsonDecoder) list(m protoreflect.Message, field protoreflect.FieldDescriptor) error {
 	present, err := d.open('[', string(field.Name()), "a list")
 	if !present {
 		return err
 	}
 	list := m.Mutable(field).List()
 	for d.tokens.More() {
-		value, err := d.value(field, list.NewElement(), depth)
+		value, err := d.value(field, list.NewElement())
 		if err != nil {
 			return err
 		}
@@ -134,13 +130,13 @@ func (d jsonDecoder) list(m protoreflect.Message, field protoreflect.FieldDescri
 }
 
 // value reads one value of a field; a message goes into empty. The result is not valid for null.
-func (d jsonDecoder) value(field protoreflect.FieldDescriptor, empty protoreflect.Value, depth int) (none protoreflect.Value, err error) {
+func (d jsonDecoder) value(field protoreflect.FieldDescriptor, empty protoreflect.Value) (none protoreflect.Value, err error) {
 	if field.Message() != nil {
 		present, err := d.open('{', string(field.Name()), "an object")
 		if !present {
 			return none, err
 		}
-		return empty, d.fields(empty.Message(), depth+1)
+		return empty, d.fields(empty.Message())
 	}
 	var text json.RawMessage
 	if err := d.tokens.Decode(&text); err != nil || string(text) == "null" {

@@ -2,11 +2,9 @@ package keyfile
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
-	"fmt"
 	"io"
-	"strings"
 )
 
 // fromJSON reads one value, or JSON Lines of keys with values.
@@ -41,35 +39,37 @@ func fromJSON(text []byte) (*File, error) {
 // readJSON returns at least one value.
 func readJSON(original []byte) (values []*value, err error) {
 	text := StrictJSON(original)
-	for whole := json.NewDecoder(bytes.NewReader(text)); err == nil; {
-		begin := int(whole.InputOffset())
-		if err = whole.Decode(new(json.RawMessage)); err != nil && (err != io.EOF || begin == 0) {
-			return nil, explain(syntaxError(text, begin), text)
-		}
-	}
-	r := jsonReader{unread: bytes.NewBuffer(text), tokens: json.NewDecoder(bytes.NewReader(text)), line: 1}
-	r.tokens.UseNumber()
-	for r.tokens.More() {
+	r := newJSONReader(bytes.NewReader(text))
+	r.text = text
+	for {
+		begin := r.offset
 		v, err := r.value()
+		if err == io.EOF {
+			if values != nil {
+				return values, nil
+			}
+			err = &jsontext.SyntacticError{Err: io.ErrUnexpectedEOF}
+		}
+		if fault, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+			return nil, explain(syntaxError(fault, text, begin), text)
+		}
 		if err != nil {
 			return nil, err
 		}
 		values = append(values, v)
 	}
-	return values, nil
 }
 
-// syntaxError describes the fault in the value that begins at an offset. Only Unmarshal tells its place.
-func syntaxError(text []byte, begin int) error {
-	var fault *json.SyntaxError
-	if err := json.Unmarshal(text[begin:], new(json.RawMessage)); !errors.As(err, &fault) {
-		return at(lineOf(text, begin), "this is not JSON")
+// syntaxError describes the fault in the value that begins at an offset.
+func syntaxError(fault *jsontext.SyntacticError, text []byte, begin int) error {
+	reason, read := fault.Err.Error(), text[:min(int(fault.ByteOffset)+1, len(text))]
+	if errors.Is(fault, io.ErrUnexpectedEOF) {
+		reason, read = "unexpected end of JSON input", text
 	}
-	end := len(bytes.TrimRight(text[:begin+int(fault.Offset)], " \t\r\n"))
 	if begin > 0 && !bytes.HasPrefix(bytes.TrimSpace(text[begin:]), []byte("{")) {
-		return at(lineOf(text, end), "text follows the end of the JSON value: %v", fault)
+		reason = "text follows the end of the JSON value: " + reason
 	}
-	return at(lineOf(text, end), "%v", fault)
+	return at(lineOf(text, len(bytes.TrimRight(read, " \t\r\n"))), "%s", reason)
 }
 
 // StrictJSON overwrites with blanks what people add to JSON and what has only one meaning: comments, a
@@ -133,76 +133,66 @@ func closingQuote(text []byte, opening int) int {
 
 // jsonReader builds values from JSON.
 type jsonReader struct {
-	unread       *bytes.Buffer // the text after the last token
-	depth        int
-	tokens       *json.Decoder
-	offset, line int // at the end of the last token
+	tokens       *jsontext.Decoder
+	text         []byte // all that tokens reads; if it is nil, no lines are counted
+	offset, line int    // at the end of the last token
 }
 
-// maxDepth is that of the library, which does not check it for tokens.
-const maxDepth = 10_000
+func newJSONReader(from io.Reader) *jsonReader {
+	// value.checkNames refuses a repeated name, and tells its line.
+	return &jsonReader{tokens: jsontext.NewDecoder(from, jsontext.AllowDuplicateNames(true)), line: 1}
+}
 
-func (r *jsonReader) token() (json.Token, error) {
-	token, err := r.tokens.Token()
-	end := int(r.tokens.InputOffset())
-	written := r.unread.Next(end - r.offset)
-	r.offset, r.line = end, r.line+bytes.Count(written, []byte("\n"))
-	switch token {
-	case json.Delim('['), json.Delim('{'):
-		if r.depth++; r.depth > maxDepth {
-			return nil, errUnusual
-		}
-	case json.Delim(']'), json.Delim('}'):
-		r.depth--
-	}
-	if s, ok := token.(string); ok {
-		if err := CheckEscapes(s, written); err != nil {
-			return nil, at(r.line, "%v", err)
-		}
+// token returns the next token, which is valid until the next read.
+func (r *jsonReader) token() (jsontext.Token, error) {
+	token, err := r.tokens.ReadToken()
+	if r.text != nil {
+		end := int(r.tokens.InputOffset())
+		r.line += bytes.Count(r.text[r.offset:end], []byte("\n"))
+		r.offset = end
 	}
 	return token, err
 }
 
-// CheckEscapes refuses a string in which package json has put U+FFFD in the place of an escape.
-func CheckEscapes(decoded string, written []byte) error {
-	n := strings.Count(decoded, "\ufffd")
-	if n > 0 && n > bytes.Count(written, []byte("\ufffd"))+bytes.Count(bytes.ToLower(written), []byte(`\ufffd`)) {
-		return errors.New(`a \u escape is half of a surrogate pair, which UTF-8 cannot hold`)
-	}
-	return nil
+// more reports whether a value or a name comes next.
+func (r *jsonReader) more() bool {
+	next := r.tokens.PeekKind()
+	return next != ']' && next != '}' && next != jsontext.KindInvalid
 }
 
 func (r *jsonReader) value() (*value, error) {
 	token, err := r.token()
 	v := &value{line: r.line}
-	switch t := token.(type) {
-	case string:
-		v.kind, v.text = quoted, t
-	case json.Number, bool:
-		v.kind, v.text = literal, fmt.Sprint(t)
-	case json.Delim:
-		if v.kind = list; t == '{' {
-			v.kind = mapping
-		}
+	switch token.Kind() {
+	case '"':
+		v.kind, v.text = quoted, token.String()
+	case '0', 't', 'f':
+		v.kind, v.text = literal, token.String()
+	case '[':
+		v.kind = list
+		err = r.elements(v)
+	case '{':
+		v.kind = mapping
 		err = r.elements(v)
 	}
 	return v, err
 }
 
 func (r *jsonReader) elements(of *value) error {
-	for r.tokens.More() {
-		var name json.Token
-		var err error
+	for r.more() {
+		var name string
 		if of.kind == mapping {
-			if name, err = r.token(); err != nil {
+			token, err := r.token()
+			if err != nil {
 				return err
 			}
+			name = token.String()
 		}
 		e, err := r.value()
 		if err != nil {
 			return err
 		}
-		e.name, _ = name.(string)
+		e.name = name
 		of.elements = append(of.elements, e)
 	}
 	if _, err := r.token(); err != nil || of.kind == list {

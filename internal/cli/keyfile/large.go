@@ -2,9 +2,8 @@ package keyfile
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"iter"
@@ -79,9 +78,7 @@ func (l *Large) writable() bool {
 }
 
 func (l *Large) readJSON(in *bufio.Reader) error {
-	r := &jsonReader{unread: &bytes.Buffer{}}
-	r.tokens = json.NewDecoder(io.TeeReader(in, r.unread))
-	r.tokens.UseNumber()
+	r := newJSONReader(in)
 	var err error
 	if start, _ := in.Peek(1); string(start) == "[" {
 		err = cmp.Or(r.expect('['), l.readEntries(r), r.expect(']'))
@@ -94,8 +91,8 @@ func (l *Large) readJSON(in *bufio.Reader) error {
 	return err
 }
 
-func (r *jsonReader) expect(bracket json.Delim) error {
-	if token, _ := r.token(); token != bracket {
+func (r *jsonReader) expect(bracket jsontext.Kind) error {
+	if token, _ := r.token(); token.Kind() != bracket {
 		return errUnusual
 	}
 	return nil
@@ -107,7 +104,7 @@ func (l *Large) readObjects(r *jsonReader) error {
 	switch {
 	case err != nil:
 		return err
-	case r.tokens.More() && top.field("key") != nil && l.list.Count == 0 && !l.answer:
+	case r.more() && top.field("key") != nil && l.list.Count == 0 && !l.answer:
 		return cmp.Or(l.addListed(top), l.readEntries(r))
 	case l.answer && isAnswer(top):
 		// The action of anything but a read says more: see fromAnswer.
@@ -123,7 +120,7 @@ func (l *Large) readObjects(r *jsonReader) error {
 }
 
 func (l *Large) readEntries(r *jsonReader) error {
-	for l.spill(); r.tokens.More(); l.spill() {
+	for l.spill(); r.more(); l.spill() {
 		entry, err := r.value()
 		if err == nil {
 			err = l.addListed(entry)
@@ -138,14 +135,14 @@ func (l *Large) readEntries(r *jsonReader) error {
 // readNode reads an answer or a node. Of its nodes it keeps only the first.
 func (l *Large) readNode(r *jsonReader) (*value, error) {
 	v, err := &value{kind: mapping}, r.expect('{')
-	for err == nil && r.tokens.More() {
+	for err == nil && r.more() {
 		token, _ := r.token()
-		name, _ := token.(string)
+		name := token.String()
 		var e *value
 		switch {
 		case name == "nodes":
 			e, err = l.readNodes(r)
-		case name == "node" && r.depth == 1:
+		case name == "node" && r.tokens.StackDepth() == 1:
 			l.answer = true
 			e, err = l.readNode(r)
 		case name == "action" || slices.Contains(entryFields, name):
@@ -167,7 +164,7 @@ func (l *Large) readNodes(r *jsonReader) (*value, error) {
 		return nil, err
 	}
 	nodes, first := &value{kind: list}, &File{}
-	for ; r.tokens.More(); l.spill() {
+	for ; r.more(); l.spill() {
 		node, err := l.readNode(r)
 		if err != nil {
 			return nil, err

@@ -21,9 +21,6 @@ type spilledAnswer struct {
 	below  *spill.List // in the order of the answer, with their depth and whether they have nodes
 }
 
-// maxDepth is that of package json.
-const maxDepth = 10_000
-
 var errNoListing = errors.New("the answer is no listing of keys")
 
 // decode implements endpoint.Decoder. What is left of the answer has only the top node.
@@ -90,9 +87,6 @@ func (a *spilledAnswer) node(depth int) (n *client.Node, full bool, err error) {
 }
 
 func (a *spilledAnswer) child(depth int) error {
-	if depth > maxDepth {
-		return errNoListing
-	}
 	a.begun++
 	rank := spill.Rank(a.begun)
 	n, full, err := a.node(depth)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strconv"
@@ -12,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"pando/client"
-	"pando/internal/cli/keyfile"
 )
 
 // entry is an element of a list as a file has it.
@@ -46,9 +46,11 @@ func (f *field) UnmarshalJSON(raw []byte) (err error) {
 	case bytes.IndexByte(raw, '\\') < 0:
 		f.text = string(raw[1 : len(raw)-1])
 	default:
-		if err = json.Unmarshal(raw, &f.text); err == nil {
-			err = keyfile.CheckEscapes(f.text, raw)
+		var text []byte
+		if text, err = jsontext.AppendUnquote(nil, raw); err != nil { // package json has checked all else
+			return errors.New(`a \u escape is half of a surrogate pair, which UTF-8 cannot hold`)
 		}
+		f.text = string(text)
 	}
 	f.set = true
 	return err

@@ -9,7 +9,6 @@ import (
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/internal/wait"
-	"pando/raft"
 	"pando/store"
 	"pando/tree"
 )
@@ -68,11 +67,6 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	v := r.Member.View()
 	now.UnprotectedV2 = passwords.V3 && !passwords.V2 && openV2 && hasUnsharedV2Key(v)
 	now.UnprotectedV3 = passwords.V2 && openV3 && r.Member.Database().HasKeys(v.Shares...)
-	for _, m := range v.Members() {
-		if r.Links.TooOld(m.ID) {
-			now.KeepsOut = append(now.KeepsOut, raft.FormatID(m.ID))
-		}
-	}
 	now.Overdue = map[string]float64{}
 	for _, c := range r.Ports.ReviewCertificates() {
 		left := time.Until(c.Expires).Seconds()

@@ -57,7 +57,7 @@ type reading struct {
 	Wall   time.Duration `json:"wall"`
 	Time   time.Duration `json:"time"`
 	Leads  bool          `json:"leads"`  // this is the time to follow
-	Permit bool          `json:"permit"` // a leader of 1.3.0 may withhold it
+	Permit bool          `json:"permit"` // equals Leads; a follower of 1.14.0 reads it
 }
 
 // answer is a reading that was taken between two times of the asker's monotonic clock.
@@ -127,9 +127,7 @@ func (s *state) follow(a answer) bool {
 	}
 	s.adopt(a)
 	s.leads, s.byWall = 0, false
-	if a.Permit {
-		s.permit = a.sent + permitTime
-	}
+	s.permit = a.sent + permitTime
 	return true
 }
 

@@ -7,7 +7,6 @@
 //	routes.go    where each member is dialled
 //	unknown.go   members that joined while this one was away
 //	messages.go  raft's messages and snapshots
-//	tooold.go    members that run Pando 1.0, and are kept out
 //	port.go      the other calls between members, and the handler of the peer port
 //	lanes.go     how many of those are under way
 package peerconn
@@ -90,10 +89,8 @@ type Links struct {
 	joining   sync.Once
 	unknown   chan peer.Member   // see Unknown; never closed
 	strangers chan peer.Stranger // see Strangers; never closed
-	askNow    chan struct{}      // wakes AskVersions; never closed
 
 	absences absences
-	findings sync.Map    // a finding by member ID; only AskVersions writes
 	noRoom   atomic.Bool // see LacksRoomForSnapshot
 
 	mu      sync.Mutex
@@ -108,7 +105,6 @@ func New(m *member.Member, mark *founding.Mark) *Links {
 		m: m, Abstention: founding.Abstention{Mark: mark}, Stats: peerstats.New(nil), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
 		unknown: make(chan peer.Member, maxUnknown), strangers: make(chan peer.Stranger, 1),
-		askNow: make(chan struct{}, 1),
 	}
 }
 
@@ -124,7 +120,6 @@ func (l *Links) Start(o Options) error {
 		ReceiveSnapshot: l.receiveSnapshot, RoundTrip: l.m.Metrics.RoundTrip, Broken: l.m.ConnectionLost,
 		Expelled: func(error) { l.m.Expelled() }, Refused: l.refused,
 		Connected: func(id uint64) {
-			wait.Signal(l.askNow)
 			// The line has etcd's words, for which Bitnami's scripts wait.
 			o.Log.Info("established TCP streaming connection with remote peer",
 				zap.String("name", l.Name(id)), zap.String("remote-peer-id", raft.FormatID(id)))

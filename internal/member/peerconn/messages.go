@@ -18,7 +18,6 @@ import (
 // Send implements raft.Transport.
 func (l *Links) Send(ms []*raftpb.Message) {
 	if t := l.transport.Load(); t != nil && !l.awaitsRollCall() {
-		ms = l.sendable(ms)
 		l.countSent(ms)
 		t.Send(ms)
 	}
@@ -67,8 +66,6 @@ func sizeOf(m *raftpb.Message) int {
 // Process implements transport.Handler.
 func (l *Links) Process(ctx context.Context, m *raftpb.Message) error {
 	switch {
-	case !l.admits(m.GetFrom()):
-		return nil // the message is lost, as in a partition
 	case m.GetType() == raftpb.MsgApp:
 		l.Stats.Received(sizeOf(m))
 		if err := l.o.Forks.MayAppend(ctx, m.GetFrom()); err != nil {
@@ -123,9 +120,6 @@ func (l *Links) SendSnapshot(ctx context.Context, to uint64, m *raftpb.Message, 
 	t := l.transport.Load()
 	if t == nil {
 		return errNotConnected
-	}
-	if !l.admits(to) {
-		return errKeptOut
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -205,9 +199,6 @@ func (l *Links) LacksRoomForSnapshot() bool { return l.noRoom.Load() }
 func (l *Links) mayInstall(ctx context.Context, m *raftpb.Message) error {
 	if !wait.For(ctx, l.m.Replayed()) { // only the replay shows how much there is to lose
 		return ctx.Err()
-	}
-	if !l.admits(m.GetFrom()) {
-		return errKeptOut
 	}
 	return l.o.Forks.MayInstall(ctx, m.GetFrom())
 }

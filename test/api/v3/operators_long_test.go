@@ -3,7 +3,6 @@
 package v3
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -13,59 +12,6 @@ import (
 	"pando/test/harness/server"
 	"pando/test/harness/server/content"
 )
-
-// The member that was absent at the first write has a placeholder. Pando 1.0 gets nothing in that
-// place, and this version does.
-func TestThirdIsTooOld(t *testing.T) {
-	t.Parallel()
-	c, third := twoOfThree(t)
-	third.Become(cluster.At(t, server.Release(t, "1.0.0")))
-	third.Launch()
-	for _, m := range c.Without(third) {
-		m.AwaitLog("runs pando 1.0")
-		m.MustPut("/k", "written")
-	}
-	if strings.Contains(third.Log(), "published") {
-		t.Errorf("1.0.0 has taken part:\n%s", third.Log())
-	}
-	third.Kill()
-	third.Become(cluster.At(t, ""))
-	third.Start()
-	sameKeys(t, c)
-	c.SameTree()
-}
-
-// TestStandbyOutlastsTheRelease: a member that ran 1.0 when the learner was added leads after its upgrade.
-// 1.12.0 is the last release that admits such a member.
-func TestStandbyOutlastsTheRelease(t *testing.T) {
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{
-		Size: 3, Direct: true, Binary: cluster.At(t, server.Release(t, "1.12.0")), Args: []string{"--snapshot-count", "5"},
-	})
-	voters, leader := c.Members(), c.AwaitLeader()
-	old := c.Without(leader)[0]
-	old.Stop()
-	old.Become(cluster.At(t, server.Release(t, "1.0.0")))
-	old.Start()
-	_, id := addStandby(t, c, leader)
-	for range 20 {
-		old.MustPut("/until", "a snapshot covers the addition")
-	}
-	old.Stop() // first, because 1.0 would promote the learner if it became the leader
-	for _, m := range voters {
-		if m != old {
-			m.Stop()
-		}
-		m.Become(cluster.At(t, ""))
-	}
-	for _, m := range voters {
-		m.Launch()
-	}
-	c.AwaitReady(voters...)
-	c.MoveLeader(old)
-	overtake(t, c, old, id)
-	promote(t, c, leader, id)
-}
 
 func timeLeft(t *testing.T, m *cluster.Member, id clientv3.LeaseID) int64 {
 	t.Helper()

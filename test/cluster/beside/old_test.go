@@ -228,64 +228,6 @@ func TestStoppedMoveFromOldEtcdHasNoLimits(t *testing.T) {
 	})
 }
 
-// TestUpgradeDuringAMove begins in each state in which 1.9.0 can leave a move.
-func TestUpgradeDuringAMove(t *testing.T) {
-	t.Parallel()
-	for _, version := range []string{"3.2", "3.3", "3.4"} {
-		for _, state := range []string{"live", "live without etcd", "stopped", "stopped and then live"} {
-			t.Run(version+" "+state, func(t *testing.T) {
-				earlier := cluster.At(t, server.Release(t, "1.9.0"))
-				var g *rig
-				if version == "3.4" {
-					g = startEtcds(t, 3)
-				} else {
-					g = startOld(t, version, cluster.Options{Size: 3})
-				}
-				moved := g.beginMove(state, earlier)
-				programs := []cluster.Binary{g.pando}
-				if state != "stopped" {
-					programs = append(programs, g.etcd, g.pando)
-				}
-				for _, program := range programs {
-					for _, m := range moved {
-						g.exchange(m, program)
-					}
-				}
-				for _, m := range g.Without(moved...) {
-					m.Kill()
-					start(m, g.pando)
-				}
-				run(t, 0, "migrate finish --endpoints "+moved[0].Endpoint, "No live move")
-				g.agree()
-				g.agreeInV2()
-			})
-		}
-	}
-}
-
-// beginMove returns the members that run the program.
-func (g *rig) beginMove(state string, program cluster.Binary) []*cluster.Member {
-	if strings.HasPrefix(state, "stopped") {
-		moved, late := g.moveMajority(program)
-		if state == "stopped and then live" {
-			start(late[0], g.etcd)
-			server.Until(g.t, "the flag", func() bool {
-				return strings.Contains(moved[0].Log()+moved[1].Log(), "runs in this cluster")
-			})
-		}
-		return moved
-	}
-	moved := g.Members()
-	if state == "live" {
-		moved = moved[:1]
-	}
-	g.agreeInV2()
-	for _, m := range moved {
-		g.exchange(m, program)
-	}
-	return moved
-}
-
 // TestLeaseExpiresWhileEtcd32Stops: the member that stopped first gets that entry from a Pando.
 func TestLeaseExpiresWhileEtcd32Stops(t *testing.T) {
 	t.Parallel()

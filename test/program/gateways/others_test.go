@@ -4,18 +4,14 @@ package gateways
 
 import (
 	"fmt"
-	"os/exec"
-	"path"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
 	"pando/test/harness/certs"
-	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -45,52 +41,6 @@ func TestWatchOutlivesAChangeOfCA(t *testing.T) {
 				s.Kill()
 			}
 		})
-	}
-}
-
-// Each release waits for the other, in both orders.
-func TestLocksExcludeRelease16(t *testing.T) {
-	takeTurns(t, server.Release(t, "1.6.0"), "lock l", "elect /k")
-}
-
-// 1.7.0 was the last release that sent keys as they were typed.
-func TestLocksExcludeRelease17(t *testing.T) {
-	takeTurns(t, server.Release(t, "1.7.0"),
-		"lock l", "lock /a//b", "lock c/d/", "lock ./e/../f", "lock ../app/l", "lock %2F?",
-		"elect /k", "elect //g/", "elect h/%2F?", "elect /i//j",
-		"elect /m/./n/../o")
-}
-
-func takeTurns(t *testing.T, old string, lines ...string) {
-	s := server.Start(t, server.Options{})
-	current := server.Build(t)
-	for _, line := range lines {
-		const sign = `{"` // begins the line that a holder prints
-		command, key, _ := strings.Cut(line, " ")
-		start := func(program string) *server.Server {
-			args := strings.Fields(patient + "-o json -C " + s.Endpoint + " " + command + " --ttl 1h " + key)
-			if command == "elect" {
-				args = append(args, map[string]string{old: "old", current: "current"}[program])
-			}
-			return server.LaunchCommand(t, program, exec.Command(program, args...))
-		}
-		holder := start(old)
-		holder.AwaitLog(t, sign)
-		for _, program := range []string{current, old} {
-			server.AwaitWatchers(t, s.Endpoint, 0)
-			waiter := start(program)
-			server.AwaitWatchers(t, s.Endpoint, 1)
-			if strings.Contains(waiter.Log(), sign) {
-				t.Fatalf("%s has two holders", line)
-			}
-			holder.Signal(syscall.SIGTERM)
-			if command == "elect" && program == current && path.Clean(key) != key {
-				holder.ExitCode(t) // 1.7.0 may leave such a key to expire
-				server.Do(t, s.Endpoint, "DELETE", keys.Path(path.Clean(key))+"?prevValue=old")
-			}
-			waiter.AwaitLog(t, sign)
-			holder = waiter
-		}
 	}
 }
 

@@ -52,9 +52,6 @@ func (c Certificates) Revoke(ctx context.Context, name string) (r Revocation, er
 // RevokeOlder ends all certificates of a name but the newest.
 func (c Certificates) RevokeOlder(ctx context.Context, name string) (h Holder, err error) {
 	err = c.call(ctx, http.MethodPost, holderPath(name)+olderSuffix, nil, &h)
-	if peer.StatusOf(err) == http.StatusMethodNotAllowed {
-		err = refuse(http.StatusMethodNotAllowed, "nothing was revoked: --older needs Pando 1.14.0 or later on all members")
-	}
 	return h, err
 }
 

@@ -5,16 +5,13 @@ import (
 	"context"
 	"crypto/rand"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/coreos/go-semver/semver"
 	"go.uber.org/zap"
 
-	"pando/internal/network/peer"
 	"pando/internal/security/auth"
 	"pando/internal/security/ca"
 	"pando/store"
@@ -25,10 +22,6 @@ import (
 // SERIES in the first certificate, and SERIES.COUNTER in each renewal. A revocation begins a new
 // random series. A certificate is valid if it has the holder's series, and at least the counter of
 // Holder.Oldest.
-//
-// Releases before 1.14.0 compare the whole text with Holder.Generation, so they accept only the newest
-// certificate. They drop Holder.Oldest when they write a record, and the newest then stays the only
-// valid one. So no change of the release revives a certificate.
 type generation struct {
 	series  string
 	counter int64
@@ -55,19 +48,16 @@ func (h *Holder) end() {
 	h.Generation, h.Oldest, h.LastExpires, h.Ended = rand.Text(), "", time.Time{}, true
 }
 
-// advance gives the holder the generation of its next certificate. Earlier certificates stay valid. Without
-// count, a renewal repeats the last generation.
-func (h *Holder) advance(count bool) {
-	switch {
-	case h.Ended:
+// advance gives the holder the generation of its next certificate. Earlier certificates stay valid.
+func (h *Holder) advance() {
+	h.Distinct = true
+	if h.Ended {
 		h.Generation, h.Oldest, h.LastExpires = rand.Text(), "", time.Time{}
-		h.By, h.Ended, h.Distinct = []string{}, false, true
-	case count:
-		h.Oldest, h.LastExpires = cmp.Or(h.Oldest, h.Generation), h.lastExpiry()
-		h.Generation, h.Distinct = nextGeneration(h.Generation, time.Now()), true
-	default:
-		h.LastExpires, h.Distinct = h.lastExpiry(), false
+		h.By, h.Ended = []string{}, false
+		return
 	}
+	h.Oldest, h.LastExpires = cmp.Or(h.Oldest, h.Generation), h.lastExpiry()
+	h.Generation = nextGeneration(h.Generation, time.Now())
 }
 
 // lastExpiry returns when the last of the valid certificates expires.
@@ -76,23 +66,6 @@ func (h Holder) lastExpiry() time.Time {
 		return h.LastExpires
 	}
 	return h.Expires
-}
-
-var versionRoute = peer.Route[peer.None, struct{ Version string }]{Path: peer.StatusPath}
-
-// allCount reports whether all members understand counters. A member that does not respond is assumed
-// to, or its outage would prevent every rotation.
-func (s *Service) allCount(ctx context.Context, v *store.View) bool {
-	const patience = time.Second
-	tooOld := peer.Each(v.Members(), func(m store.Member) bool {
-		if m.ID == s.o.Member.MemberID() {
-			return false
-		}
-		status, _ := versionRoute.Call(ctx, s.o.Peers, m.ID, patience, peer.None{})
-		version, err := semver.NewVersion(status.Version)
-		return err == nil && version.LessThan(semver.Version{Major: 1, Minor: 14})
-	})
-	return !slices.Contains(tooOld, true)
 }
 
 // revokeOlder ends all certificates of a name but the newest. It spares what was made with them.

@@ -140,7 +140,7 @@ func (s *Service) issue(ctx context.Context, by caller, name string, r Certifica
 		return nil, err
 	}
 	absent := !s.hasBothUsers(v, name)
-	h.advance(!h.Ended && s.allCount(ctx, v))
+	h.advance()
 	h.By = slices.Compact(slices.Sorted(slices.Values(append(h.callers(), by.recorded()))))
 	if r.prefixes() > 0 {
 		h.Allow = without(policy.JoinPaths(r.Allow, r.Keys), nil)

@@ -68,8 +68,6 @@ func (a answers) twins() (twins []peer.Sighting) {
 // and Self was read after the twin had answered. So two twins never both yield on these grounds.
 func (a answers) yieldsTo(twin peer.Sighting) bool {
 	switch self := a.Self; {
-	case twin.Process == "": // an earlier release never yields
-		return true
 	case slices.Contains(self.URLs, twin.At): // it cannot find this process, but raft ends it if its log is short
 		return !self.Active || twin.Applied >= self.Applied
 	case twin.Active != self.Active:

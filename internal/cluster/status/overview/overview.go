@@ -104,8 +104,6 @@ type Status struct {
 	Uptime float64 `json:"uptimeSeconds,omitempty"`
 	// EarlierCluster has the peer URLs of a member of another cluster that takes this single server for its peer.
 	EarlierCluster string `json:"earlierCluster,omitempty"`
-	// KeepsOut has the IDs of the members that this member ignores, because their release is too old.
-	KeepsOut []string `json:"keepsOut,omitempty"`
 	Mismatch
 	// StaleCertificates says that the member cannot load its changed certificate files.
 	StaleCertificates bool  `json:"staleCertificates,omitempty"`

@@ -104,12 +104,7 @@ func (c *Cluster) outages(m *Member, s Status) []trouble {
 	why := cmp.Or(s.Unhealthy, m.Unhealthy)
 	alarmed := strings.HasPrefix(why, "ALARM") && (s.V3Full || s.FilesDamaged || len(c.Raised) > 0)
 	explained := alarmed || c.Leader == "" || !m.Connected || s.Quarantined || s.DiskFull || s.DiskStuck
-	return []trouble{{
-		label: "too old", applies: c.anybody(func(s Status) bool { return slices.Contains(s.KeepsOut, m.ID) }),
-		text: m.called() + " runs a release that is too old",
-		help: "The upgraded members ignore it, so it cannot form a quorum with them. Upgrade it.",
-		page: "reference/older-versions.md#coming-from-an-earlier-release",
-	}, c.absence(m), {
+	return []trouble{c.absence(m), {
 		note: true, applies: m.Connected && m.Status == nil && len(m.MissedBy) == 0,
 		text: "The health of " + m.called() + " is unknown",
 		help: "It gives no report, as is usual for etcd. Run `pando status` where its client port can be reached.",
