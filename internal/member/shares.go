@@ -28,10 +28,10 @@ func (m *Member) beginShare(ctx context.Context, c store.Command, by *access.Adm
 	}
 	defer m.Quota.Release(room)
 	if !compat.Published(m.View()).FullShares() || !m.Database().Large(c.Path) {
-		result, _, err := m.writeOnce(ctx, c, by)
+		result, _, err := m.write(ctx, c, by)
 		return result, err
 	}
-	result, _, err := m.writeOnce(ctx, share.BeginsInSteps(c.Path, c.PrevValue), by)
+	result, _, err := m.write(ctx, share.BeginsInSteps(c.Path, c.PrevValue), by)
 	if err != nil || result.Err != nil {
 		return result, err
 	}
@@ -45,7 +45,7 @@ func (m *Member) beginShare(ctx context.Context, c store.Command, by *access.Adm
 // CompleteShare proposes one step after the other until a directory is shared or refused.
 func (m *Member) CompleteShare(dir string, client *traffic.Client) (store.Result, error) {
 	for m.life.Err() == nil {
-		result, _, err := m.writeOnce(m.life, share.Steps(dir), &access.Admission{Client: client})
+		result, _, err := m.write(m.life, share.Steps(dir), &access.Admission{Client: client})
 		if err != nil || result.Err != nil || slices.Contains(m.View().CompleteShares(), dir) {
 			return result, err
 		}

@@ -47,32 +47,21 @@ func (m *Member) Write(ctx context.Context, c store.Command, by *access.Admissio
 		result, err := m.beginShare(ctx, c, by)
 		return result, raft.Timing{}, err
 	}
-	result, took, err := m.writeOnce(ctx, c, by)
-	if err != nil || result.Err != share.ErrBusy {
-		return result, took, err
-	}
-	return m.writeAfterShare(ctx, c, by)
+	return m.write(ctx, c, by)
 }
 
-// writeOnce is Write with exactly one entry.
-func (m *Member) writeOnce(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error) {
+// write is Write without the preparation of a share.
+func (m *Member) write(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error) {
 	room, refusal := m.reserve(ctx, &c, by)
 	if refusal != nil {
 		return store.Result{Err: refusal}, raft.Timing{}, nil
 	}
-	defer m.Quota.Release(room)
-	release, err := m.prepare(ctx, &c, by)
+	p, err := m.prepare(ctx, &c, by, room)
 	if err != nil {
 		return store.Result{}, raft.Timing{}, err
 	}
-	defer release()
-	began := time.Now()
-	applied, took, err := m.propose(ctx, c.ID, c.Marshal(), by)
-	if err != nil {
-		return store.Result{}, raft.Timing{}, m.explain(err, began)
-	}
-	result, err := m.confirm(ctx, applied)
-	return result, took, err
+	applied, took, err := m.propose(ctx, c.ID, p.data, by)
+	return m.conclude(ctx, p, applied, took, err)
 }
 
 // reserve keeps room in the quota. Before it refuses, it catches up: another member may just have
@@ -99,9 +88,31 @@ func (m *Member) reserve(ctx context.Context, c *store.Command, by *access.Admis
 var errNotUTF8 = outcome.New(outcome.Invalid,
 	"while etcd is a member, keys and values have to be UTF-8: its snapshots change other bytes")
 
-// prepare gives a command its ID, and tells the history whose it is. It reserves room for a copy in
-// a shared directory, which the caller releases when the proposal has ended.
-func (m *Member) prepare(ctx context.Context, c *store.Command, by *access.Admission) (release func(), err error) {
+// proposal is a command on its way through the log. It holds its room until conclude is called.
+type proposal struct {
+	data    []byte
+	by      *access.Admission
+	room    quota.Reservation
+	release func() // frees the room for a copy in a shared directory
+	began   time.Time
+}
+
+// prepare gives a command its ID, and tells the history whose it is. After an error, room is released.
+func (m *Member) prepare(ctx context.Context, c *store.Command, by *access.Admission, room quota.Reservation) (proposal, error) {
+	release, err := m.admit(c)
+	if err != nil {
+		m.Quota.Release(room)
+		return proposal{}, err
+	}
+	c.ID = m.NextID()
+	if m.Audit != nil {
+		m.Audit.Expect(c.ID, clientOf(ctx, by))
+	}
+	return proposal{data: c.Marshal(), by: by, room: room, release: release, began: time.Now()}, nil
+}
+
+// admit checks that the cluster can store a command, and reserves room for its copy in a shared directory.
+func (m *Member) admit(c *store.Command) (release func(), err error) {
 	if m.Compat.Etcd3() != "" && !c.SurvivesJSON() {
 		return nil, errNotUTF8
 	}
@@ -110,10 +121,6 @@ func (m *Member) prepare(ctx context.Context, c *store.Command, by *access.Admis
 	}
 	if release, err = m.Database().Reserve(c); err != nil {
 		return nil, outcome.New(outcome.Unavailable, err.Error())
-	}
-	c.ID = m.NextID()
-	if m.Audit != nil {
-		m.Audit.Expect(c.ID, clientOf(ctx, by))
 	}
 	return release, nil
 }
@@ -135,11 +142,8 @@ func (m *Member) AwaitCollection(bytes int) {
 	}
 }
 
-// AwaitTurn is quota.Account's, but gives up after the request timeout.
+// AwaitTurn is quota.Account's, but gives up after the request timeout. The member needs an Account.
 func (m *Member) AwaitTurn(ctx context.Context, bytes int64) (done func()) {
-	if m.Account == nil {
-		return func() {}
-	}
 	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
 	defer cancel()
 	return m.Account.AwaitTurn(ctx, bytes)
@@ -156,10 +160,8 @@ func (m *Member) propose(ctx context.Context, id uint64, data []byte, by *access
 		by.Proposed = true
 		var took raft.Timing
 		result, err := m.AsOf(by.At).ProposeTimed(ctx, id, data, patience, &took)
+		m.count(began, err)
 		if !errors.Is(err, raft.ErrOvertaken) {
-			if !errors.Is(err, context.Canceled) { // else the client has left, and the entry may succeed
-				m.Metrics.Proposed(time.Since(began), err)
-			}
 			return result, took, err
 		}
 		if by.Decide == nil {
@@ -189,19 +191,36 @@ func (m *Member) awaitRuleTurn(ctx context.Context, deadline time.Time) error {
 	return nil
 }
 
-// confirm returns the result of an applied command. A provisional one waits until a snapshot covers it.
-func (m *Member) confirm(ctx context.Context, applied any) (store.Result, error) {
-	p, provisional := applied.(machine.Provisional)
-	if !provisional {
-		return applied.(store.Result), nil
+// count tells the metrics how a proposal has ended. A canceled one may still succeed.
+func (m *Member) count(began time.Time, err error) {
+	if !errors.Is(err, raft.ErrOvertaken) && !errors.Is(err, context.Canceled) {
+		m.Metrics.Proposed(time.Since(began), err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.RequestTimeout())
-	defer cancel()
-	began := time.Now()
-	if err := m.AwaitSnapshot(ctx, p.Index); err != nil {
-		return store.Result{}, m.explain(err, began)
+}
+
+// conclude has the steps after a proposal. It waits until a snapshot covers a provisional result, and it
+// repeats a write that a pending share has refused. Otherwise it returns at once.
+func (m *Member) conclude(ctx context.Context, p proposal, applied any, took raft.Timing, err error) (store.Result, raft.Timing, error) {
+	p.release()
+	m.Quota.Release(p.room)
+	if provisional, ok := applied.(machine.Provisional); ok {
+		covered, cancel := context.WithTimeout(ctx, m.RequestTimeout())
+		defer cancel()
+		p.began = time.Now()
+		applied, err = provisional.Result, m.AwaitSnapshot(covered, provisional.Index)
 	}
-	return p.Result, nil
+	if errors.Is(err, raft.ErrOvertaken) {
+		err = access.ErrOutdated
+	}
+	if err != nil {
+		return store.Result{}, raft.Timing{}, m.explain(err, p.began)
+	}
+	result := applied.(store.Result)
+	if result.Err != share.ErrBusy {
+		return result, took, nil
+	}
+	c, _ := store.Unmarshal(p.data) // keeping the command would cost each write an allocation
+	return m.writeAfterShare(ctx, c, p.by)
 }
 
 // WriteThen is Write for a caller that does not wait: it calls then with the outcome, unless it returns an error.
@@ -213,45 +232,24 @@ func (m *Member) WriteThen(c store.Command, by *access.Admission, then func(stor
 		m.wg.Go(func() { then(m.Write(context.Background(), command, by)) }) // one for each connection at most
 		return nil
 	}
-	release, err := m.prepare(m.life, &c, by)
+	p, err := m.prepare(m.life, &c, by, room)
 	if err != nil {
-		m.Quota.Release(room)
 		return err
 	}
-	began := time.Now()
-	data := c.Marshal()
-	err = m.AsOf(by.At).ProposeThen(c.ID, data, m.RequestTimeout(), func(r any, t raft.Timing, err error) {
-		release()
-		m.Quota.Release(room)
-		if errors.Is(err, raft.ErrOvertaken) {
-			then(store.Result{}, raft.Timing{}, access.ErrOutdated)
+	err = m.AsOf(by.At).ProposeThen(c.ID, p.data, m.RequestTimeout(), func(applied any, took raft.Timing, err error) {
+		m.count(p.began, err)
+		result, final := applied.(store.Result)
+		if err != nil || (final && result.Err != share.ErrBusy) {
+			then(m.conclude(context.Background(), p, applied, took, err))
 			return
 		}
-		m.Metrics.Proposed(time.Since(began), err)
-		if err != nil {
-			then(store.Result{}, raft.Timing{}, m.explain(err, began))
-			return
-		}
-		if result, final := r.(store.Result); final && result.Err != share.ErrBusy {
-			then(result, t, nil)
-			return
-		}
-		m.wg.Go(func() { // one for each waiting connection at most
-			result, err := m.confirm(context.Background(), r)
-			if err == nil && result.Err == share.ErrBusy {
-				again, _ := store.Unmarshal(data) // keeping c would cost each write an allocation
-				result, _, err = m.writeAfterShare(context.Background(), again, by)
-			}
-			then(result, t, err)
-		})
+		m.wg.Go(func() { then(m.conclude(context.Background(), p, applied, took, nil)) }) // one for each connection at most
 	})
 	if err != nil {
-		release()
-		m.Quota.Release(room)
-		m.Metrics.Proposed(time.Since(began), err)
-		return m.explain(err, began)
+		m.count(p.began, err)
+		_, _, err = m.conclude(m.life, p, nil, raft.Timing{}, err)
 	}
-	return nil
+	return err
 }
 
 // retryPause is the time between two attempts of Insist: what is refused is refused at once.

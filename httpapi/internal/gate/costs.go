@@ -11,13 +11,13 @@ import (
 
 // Enter waits for a place of a cost. user is the name that the client has proved, if any.
 func (g *Gate) Enter(r *http.Request, cost access.Cost, user string) (leave func(), err error) {
-	leave, err = g.Guard.Enter(r.Context(), cost, func() budget.TurnClient {
+	leave, err = g.Guard.Enter(r.Context(), cost, func() budget.QueueClient {
 		who := CredentialsOf(r)
 		refusal := g.Guard.AllowRoot(r.Context(), who)
 		if user == "" && g.Guard.WasGuess(who.User, refusal) { // the wait tells whether it was right
 			g.RecordRefusal(r, g.Count(r, ""), nil, refusal)
 		}
-		return budget.TurnClient{Address: who.From, User: user, Root: refusal == nil}
+		return budget.QueueClient{Address: who.From, User: user, Root: refusal == nil}
 	})
 	if !errors.Is(err, budget.ErrBusy) {
 		return leave, err

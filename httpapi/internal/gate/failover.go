@@ -46,12 +46,10 @@ func (g *Gate) WriteContext(w http.ResponseWriter, r *http.Request) (ctx context
 }
 
 // InTurn makes a wire.Allowance's AwaitTurn from a wait for memory. A write gets no turn if its client
-// has given up during the wait.
+// has given up during the wait. A poller never gets here, because it takes only short bodies
+// that are not compressed.
 func InTurn(await func(context.Context, int64) (done func())) func(http.ResponseWriter, *http.Request, int64) (done func()) {
 	return func(w http.ResponseWriter, r *http.Request, bytes int64) func() {
-		if holding, ok := w.(httpconn.HoldingWriter); ok && !holding.MayWait() {
-			return func() {} // the body was short until it was decompressed
-		}
 		began := time.Now()
 		done := await(wire.DetachedContext(r), bytes)
 		if done != nil && DropIfAbandoned(w, r, began) != nil {

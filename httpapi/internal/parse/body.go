@@ -60,7 +60,7 @@ func (b *body) Reserve(n int64) error {
 
 // awaitTurn waits until there is memory for the copies of a long body.
 func (b *body) awaitTurn() error {
-	if b.reserved == 0 || b.budget.AwaitTurn == nil {
+	if b.reserved == 0 {
 		return nil
 	}
 	b.endTurn = b.budget.AwaitTurn(b.w, b.r, b.reserved)

@@ -39,7 +39,7 @@ type formRig struct {
 }
 
 func newFormRig(t testing.TB) *formRig {
-	s, bodies := apitest.NewMember(t, store.Options{}), &wire.Allowance{Limit: plenty}
+	s, bodies := apitest.NewMember(t, store.Options{}), &wire.Allowance{Limit: plenty, AwaitTurn: atOnce}
 	g := &gate.Gate{Server: s, Guard: access.New(access.Options{Member: s}), Budget: budget.New(budget.Options{}), Logger: zap.NewNop()}
 	keys := keysapi.New(s, g, keysapi.Options{
 		Bodies: bodies, BodyBytes: httpapi.DefaultLimits().BodyBytes, Now: apitest.Now, Observer: &apitest.Observer{},
@@ -311,7 +311,7 @@ func FuzzForm(f *testing.F) {
 			f.Add(contentType, "", "", multiBody+body)
 		}
 	}
-	bodies, shared := &wire.Allowance{Limit: plenty}, budget.New(budget.Options{})
+	bodies, shared := &wire.Allowance{Limit: plenty, AwaitTurn: atOnce}, budget.New(budget.Options{})
 	f.Fuzz(func(t *testing.T, contentType, coding, query, text string) {
 		r, _ := http.NewRequest("PUT", "/v2/keys/k", strings.NewReader(text))
 		r.Header = http.Header{"Content-Type": {contentType}, "Content-Encoding": {coding}}
@@ -337,3 +337,5 @@ func TestALongBodyOfAWatchIsRefused(t *testing.T) {
 	}()
 	apitest.CheckRefused(t, c.Answer("GET"), 400, 210, "http: POST too large")
 }
+
+func atOnce(http.ResponseWriter, *http.Request, int64) (done func()) { return func() {} }

@@ -12,7 +12,7 @@ const ChunkSize = 32 << 10
 // goroutine may use it.
 type Allowance struct {
 	Limit int64
-	// AwaitTurn is optional. It waits until bytes that were taken may be copied, and returns the
+	// AwaitTurn waits until bytes that were taken may be copied, and returns the
 	// function that ends their turn, or nil if it has given up.
 	AwaitTurn func(w http.ResponseWriter, r *http.Request, bytes int64) (done func())
 

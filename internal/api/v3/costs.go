@@ -12,8 +12,8 @@ import (
 
 // enter waits for the place that the cost of a method needs.
 func (a *authorizer) enter(ctx context.Context, method string) (leave func(), err error) {
-	leave, err = a.options.Guard.Enter(ctx, access.CostOf(method), func() budget.TurnClient {
-		client, users := budget.TurnClient{Address: from(ctx)}, a.db.Auth()
+	leave, err = a.options.Guard.Enter(ctx, access.CostOf(method), func() budget.QueueClient {
+		client, users := budget.QueueClient{Address: from(ctx)}, a.db.Auth()
 		if who, err := a.callers.caller(ctx, users); err == nil && who.Username != "" {
 			client.User, client.Root = who.Username, isRoot(users, who) == nil
 		} else if a.options.Guard.Now().Need(access.V3, access.Server) == access.RootV2 {

@@ -35,7 +35,7 @@ type lanes struct {
 }
 
 type lane struct {
-	queue *budget.Turns
+	queue *budget.Queue
 	calls int // under way or waiting
 }
 
@@ -45,7 +45,7 @@ func (ls *lanes) enter(ctx context.Context, to uint64, path string, places int) 
 	ls.mu.Lock()
 	l := ls.inUse[key]
 	if l == nil {
-		l = &lane{queue: budget.NewTurns(budget.TurnLimit{Places: places, Waiting: maxWaiting})}
+		l = &lane{queue: budget.NewQueue(budget.QueueLimit{Places: places, Waiting: maxWaiting})}
 		ls.inUse[key] = l
 	}
 	l.calls++
@@ -57,7 +57,7 @@ func (ls *lanes) enter(ctx context.Context, to uint64, path string, places int) 
 			delete(ls.inUse, key)
 		}
 	}
-	free, err := l.queue.Enter(ctx, func() budget.TurnClient { return budget.TurnClient{} })
+	free, err := l.queue.Enter(ctx, func() budget.QueueClient { return budget.QueueClient{} })
 	if err != nil {
 		forget()
 		return nil, err

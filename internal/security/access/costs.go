@@ -51,7 +51,7 @@ const (
 )
 
 // limits are those of one member.
-var limits = [...]budget.TurnLimit{
+var limits = [...]budget.QueueLimit{
 	Search:   {Places: 2, Waiting: 64},
 	Report:   {Places: 2, Waiting: 256},
 	List:     {Places: 8, Waiting: 1024},
@@ -74,8 +74,8 @@ func (c Cost) Free() bool { return c == Cheap || c == Logged || c == Login }
 // place when its answer begins, so that a slow reader keeps nobody waiting.
 func (c Cost) Streams() bool { return c == Profile || c == Query || c == Backup || c == Snapshot }
 
-// Enter is budget.Turns.Enter for the places of a cost. It comes after the check of rights.
-func (g *Guard) Enter(ctx context.Context, c Cost, identify func() budget.TurnClient) (leave func(), err error) {
+// Enter is budget.Queue.Enter for the places of a cost. It comes after the check of rights.
+func (g *Guard) Enter(ctx context.Context, c Cost, identify func() budget.QueueClient) (leave func(), err error) {
 	if c.Free() {
 		return func() {}, nil
 	}
@@ -86,7 +86,7 @@ func (g *Guard) Enter(ctx context.Context, c Cost, identify func() budget.TurnCl
 	return g.queues[c].Enter(ctx, identify)
 }
 
-// Writing is budget.Turns.Writing for the places of a cost. Requests call it if c.Streams is true.
+// Writing is budget.Queue.Writing for the places of a cost. Requests call it if c.Streams is true.
 func (g *Guard) Writing(c Cost, abort func()) (done func()) { return g.queues[c].Writing(abort) }
 
 // AllowRoot admits a client that proves to be a root. Without passwords there is none.

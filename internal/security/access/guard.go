@@ -81,7 +81,7 @@ type Guard struct {
 
 	tokens  tokens
 	guesses guesses
-	queues  [len(limits)]*budget.Turns // by Cost
+	queues  [len(limits)]*budget.Queue // by Cost
 
 	mu       sync.Mutex
 	memories memories // guarded by mu
@@ -91,7 +91,7 @@ type Guard struct {
 func New(o Options) *Guard {
 	g := &Guard{explained: rate.Sometimes{First: 3, Interval: time.Minute}, o: o, tokens: tokens{byUser: map[string]issued{}}}
 	for cost, limit := range limits {
-		g.queues[cost] = budget.NewTurns(limit)
+		g.queues[cost] = budget.NewQueue(limit)
 	}
 	return g
 }

@@ -22,6 +22,6 @@
 //	hold.go     a request's memory
 //	heap.go     the room that the rest of the process leaves
 //	pin.go      old states that slow readers keep
-//	turns.go    the queue for costly work
+//	queue.go    the queue for costly work
 //	stalls.go   a turn whose client has stopped reading
 package budget

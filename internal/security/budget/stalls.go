@@ -10,8 +10,8 @@ import (
 // WhyAborted is the reason that the log gives for the end of a stalled write.
 const WhyAborted = "its stalled or very slow download holds up another download or a defragmentation"
 
-// turnWrite is a write to a client by a request that has a place.
-type turnWrite struct {
+// queueWrite is a write to a client by a request that has a place.
+type queueWrite struct {
 	abort func()
 	ended bool // guarded by Queue.mu
 }
@@ -20,19 +20,19 @@ type turnWrite struct {
 // after the write. A write has stalled once it has taken httpconn.PaceTimeout. If another request needs the
 // place then, the Queue calls abort, which has to make the write fail and must not block. abort is
 // never called after done has returned.
-func (q *Turns) Writing(abort func()) (done func()) {
-	w := &turnWrite{abort: abort}
+func (q *Queue) Writing(abort func()) (done func()) {
+	w := &queueWrite{abort: abort}
 	timer := time.AfterFunc(httpconn.PaceTimeout, func() { q.noteStalled(w) })
 	return func() {
 		timer.Stop()
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		w.ended = true
-		q.stalled = slices.DeleteFunc(q.stalled, func(other *turnWrite) bool { return other == w })
+		q.stalled = slices.DeleteFunc(q.stalled, func(other *queueWrite) bool { return other == w })
 	}
 }
 
-func (q *Turns) noteStalled(w *turnWrite) {
+func (q *Queue) noteStalled(w *queueWrite) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if w.ended {
@@ -45,7 +45,7 @@ func (q *Turns) noteStalled(w *turnWrite) {
 }
 
 // AbortStalled aborts all writes that have stalled.
-func (q *Turns) AbortStalled() {
+func (q *Queue) AbortStalled() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for len(q.stalled) > 0 {
@@ -53,7 +53,7 @@ func (q *Turns) AbortStalled() {
 	}
 }
 
-func (q *Turns) abortOldest() {
+func (q *Queue) abortOldest() {
 	q.stalled[0].abort()
 	q.stalled = slices.Delete(q.stalled, 0, 1)
 }

@@ -9,11 +9,11 @@ import (
 	"pando/internal/network/httpconn"
 )
 
-func anybody() TurnClient { return TurnClient{} }
+func anybody() QueueClient { return QueueClient{} }
 
 // download takes a place, and keeps it for writes of the given duration until it is aborted. The
 // context that it returns ends with the abort.
-func download(t *testing.T, q *Turns, eachWrite time.Duration) context.Context {
+func download(t *testing.T, q *Queue, eachWrite time.Duration) context.Context {
 	leave, err := q.Enter(t.Context(), anybody)
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func download(t *testing.T, q *Turns, eachWrite time.Duration) context.Context {
 
 func TestOnlyTheOldestStallMakesRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := NewTurns(TurnLimit{Places: 3})
+		q := NewQueue(QueueLimit{Places: 3})
 		reading, older := download(t, q, httpconn.PaceTimeout-time.Second), download(t, q, time.Hour)
 		time.Sleep(time.Second)
 		newer := download(t, q, time.Hour)
@@ -56,7 +56,7 @@ func TestOnlyTheOldestStallMakesRoom(t *testing.T) {
 
 func TestAClientThatReadsAgainKeepsItsPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := NewTurns(TurnLimit{Places: 1})
+		q := NewQueue(QueueLimit{Places: 1})
 		paused := download(t, q, 2*httpconn.PaceTimeout)
 		time.Sleep(2*httpconn.PaceTimeout + time.Second)
 		_, err := q.Enter(t.Context(), anybody)
@@ -68,7 +68,7 @@ func TestAClientThatReadsAgainKeepsItsPlace(t *testing.T) {
 
 func TestAWaitingRequestGetsThePlaceOfAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q, began := NewTurns(TurnLimit{Places: 1, Waiting: 1}), time.Now()
+		q, began := NewQueue(QueueLimit{Places: 1, Waiting: 1}), time.Now()
 		download(t, q, time.Hour)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()

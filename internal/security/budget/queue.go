@@ -19,43 +19,43 @@ import (
 // ErrBusy says that a request got no place. Nothing was done for it.
 var ErrBusy = errors.New("too many requests")
 
-// TurnLimit is how many requests work at a time, and how many more may wait.
-type TurnLimit struct {
+// QueueLimit is how many requests work at a time, and how many more may wait.
+type QueueLimit struct {
 	Places, Waiting int
 	// ForRoot are further places, for work that lasts as long as its client likes.
 	ForRoot int
 }
 
-// TurnClient is who makes a request. User and Root have been proved.
-type TurnClient struct {
+// QueueClient is who makes a request. User and Root have been proved.
+type QueueClient struct {
 	Address, User string
 	Root          bool
 }
 
-// Turns hands out places. Any goroutine may use it.
-type Turns struct {
-	limit TurnLimit
+// Queue hands out places. Any goroutine may use it.
+type Queue struct {
+	limit QueueLimit
 
 	mu      sync.Mutex
 	taken   int
-	waiting int          // 0 unless all places are taken
-	lines   []*turnLine  // in the order of their turns; none is empty
-	stalled []*turnWrite // oldest first
+	waiting int           // 0 unless all places are taken
+	lines   []*queueLine  // in the order of their turns; none is empty
+	stalled []*queueWrite // oldest first
 }
 
-// turnLine has the waiting requests of one client, oldest first. Whoever removes one sends it a
+// queueLine has the waiting requests of one client, oldest first. Whoever removes one sends it a
 // verdict, for which its channel has room.
-type turnLine struct {
-	client   TurnClient
+type queueLine struct {
+	client   QueueClient
 	requests []chan error
 }
 
-// NewTurns returns Turns whose places are free.
-func NewTurns(l TurnLimit) *Turns { return &Turns{limit: l} }
+// NewQueue returns a Queue whose places are free.
+func NewQueue(l QueueLimit) *Queue { return &Queue{limit: l} }
 
 // Enter waits for a place. It calls identify only if none is free, because that may check a
 // password. The caller calls leave at least once. The error is ErrBusy or that of ctx.
-func (q *Turns) Enter(ctx context.Context, identify func() TurnClient) (leave func(), err error) {
+func (q *Queue) Enter(ctx context.Context, identify func() QueueClient) (leave func(), err error) {
 	q.mu.Lock()
 	placed := q.take(false)
 	q.mu.Unlock()
@@ -67,7 +67,7 @@ func (q *Turns) Enter(ctx context.Context, identify func() TurnClient) (leave fu
 	return sync.OnceFunc(q.leave), nil
 }
 
-func (q *Turns) take(root bool) bool {
+func (q *Queue) take(root bool) bool {
 	if q.taken >= q.limit.Places+q.limit.ForRoot || q.taken >= q.limit.Places && !root {
 		return false
 	}
@@ -75,7 +75,7 @@ func (q *Turns) take(root bool) bool {
 	return true
 }
 
-func (q *Turns) await(ctx context.Context, who TurnClient) error {
+func (q *Queue) await(ctx context.Context, who QueueClient) error {
 	verdict := make(chan error, 1)
 	if own := q.join(who, verdict); own != nil {
 		select {
@@ -94,16 +94,16 @@ func (q *Turns) await(ctx context.Context, who TurnClient) error {
 
 // join adds a request to its client's line, and returns nil if it gets a place at once. A
 // full queue refuses the newest request of the longest line, and a root's only if no other waits.
-func (q *Turns) join(who TurnClient, verdict chan error) *turnLine {
+func (q *Queue) join(who QueueClient, verdict chan error) *queueLine {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.take(who.Root) {
 		verdict <- nil
 		return nil
 	}
-	i := slices.IndexFunc(q.lines, func(l *turnLine) bool { return l.client == who })
+	i := slices.IndexFunc(q.lines, func(l *queueLine) bool { return l.client == who })
 	if i < 0 {
-		i, q.lines = len(q.lines), append(q.lines, &turnLine{client: who})
+		i, q.lines = len(q.lines), append(q.lines, &queueLine{client: who})
 	}
 	own := q.lines[i]
 	own.requests = append(own.requests, verdict)
@@ -122,7 +122,7 @@ func (q *Turns) join(who TurnClient, verdict chan error) *turnLine {
 	return own
 }
 
-func (l *turnLine) yieldsTo(other *turnLine) bool {
+func (l *queueLine) yieldsTo(other *queueLine) bool {
 	if l.client.Root != other.client.Root {
 		return other.client.Root
 	}
@@ -130,20 +130,20 @@ func (l *turnLine) yieldsTo(other *turnLine) bool {
 }
 
 // decide ends the wait of a line's i-th request.
-func (q *Turns) decide(l *turnLine, i int, verdict error) {
+func (q *Queue) decide(l *queueLine, i int, verdict error) {
 	l.requests[i] <- verdict
 	q.waiting--
 	if l.requests = slices.Delete(l.requests, i, i+1); len(l.requests) == 0 {
-		q.lines = slices.DeleteFunc(q.lines, func(other *turnLine) bool { return other == l })
+		q.lines = slices.DeleteFunc(q.lines, func(other *queueLine) bool { return other == l })
 	}
 }
 
 // leave passes a place on to the next client, whose line goes to the back.
-func (q *Turns) leave() {
+func (q *Queue) leave() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.taken--
-	i := max(0, slices.IndexFunc(q.lines, func(l *turnLine) bool { return l.client.Root }))
+	i := max(0, slices.IndexFunc(q.lines, func(l *queueLine) bool { return l.client.Root }))
 	if q.waiting == 0 || !q.take(q.lines[i].client.Root) {
 		return
 	}

@@ -19,13 +19,13 @@ func TestWhoseTurnItIs(t *testing.T) {
 		"xxxxxaaaaa": "-a a a a a",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			q, outcomes := NewTurns(TurnLimit{Places: 1, Waiting: 4}), make(chan string, len(arrivals))
+			q, outcomes := NewQueue(QueueLimit{Places: 1, Waiting: 4}), make(chan string, len(arrivals))
 			first, _ := q.Enter(t.Context(), nil)
 			for name := range strings.SplitSeq(arrivals, "") {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				go func() {
-					leave, err := q.Enter(ctx, func() TurnClient { return TurnClient{User: name, Root: name == "R"} })
+					leave, err := q.Enter(ctx, func() QueueClient { return QueueClient{User: name, Root: name == "R"} })
 					switch err {
 					case nil:
 						outcomes <- name
@@ -54,9 +54,9 @@ func TestWhoseTurnItIs(t *testing.T) {
 }
 
 func TestAPlaceIsKeptForRoot(t *testing.T) {
-	q := NewTurns(TurnLimit{Places: 1, ForRoot: 1})
+	q := NewQueue(QueueLimit{Places: 1, ForRoot: 1})
 	for i, want := range []error{nil, ErrBusy, nil, ErrBusy} {
-		if _, err := q.Enter(t.Context(), func() TurnClient { return TurnClient{Root: i >= 2} }); err != want {
+		if _, err := q.Enter(t.Context(), func() QueueClient { return QueueClient{Root: i >= 2} }); err != want {
 			t.Errorf("request %d: %v, want %v", i, err, want)
 		}
 	}
