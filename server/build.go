@@ -370,7 +370,7 @@ func (p *parts) buildFeatures() {
 	if identity != nil {
 		p.enrollment = enroll.NewService(enroll.Options{
 			Member: p.core, Identity: identity, Guard: p.guard, Audit: m.Audit, V2: p.auth, V3: p.v3.OwnUsers(),
-			Policy: p.policy, Peers: p.peers, Logger: p.log,
+			Policy: p.policy, Logger: p.log,
 		})
 		p.auth.Dismiss = p.enrollment.Dismiss
 		p.run(identity.KeepRenewing)

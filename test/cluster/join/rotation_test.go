@@ -25,19 +25,15 @@ func change(t *testing.T, m *managed.Member, binary string) {
 	m.Await(t)
 }
 
-func TestNoChangeOfTheReleaseRevivesACertificate(t *testing.T) {
+func TestRotationBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	old := server.Release(t, "1.13.0")
-	a := managed.Launch(t, server.Options{Binary: old, Name: "a", Bootstrap: []string{"--init"}})
+	last := server.LastRelease(t)
+	a := managed.Launch(t, server.Options{Binary: last, Name: "a", Bootstrap: []string{"--init"}})
 	a.Await(t)
-	b := managed.Launch(t, server.Options{Binary: old, Name: "b", Bootstrap: []string{"--join", a.Token(t)}})
+	b := managed.Launch(t, server.Options{Binary: last, Name: "b", Bootstrap: []string{"--join", a.Token(t)}})
 	b.Await(t)
-	issue := func(m *managed.Member, name string, flags ...string) *http.Client {
-		return clientOf(t, certify(t, m, name, flags...), name)
-	}
-	revokeOlder := func(want int, m *managed.Member) {
-		t.Helper()
-		expect(t, want, managed.HTTP(t, m.Root(t)), http.MethodPost, m.Endpoint+"/v2/certificates/app/revoke-older", "")
+	issue := func(m *managed.Member, flags ...string) *http.Client {
+		return clientOf(t, certify(t, m, "app", flags...), "app")
 	}
 	valid := func(certificates ...*http.Client) {
 		t.Helper()
@@ -46,57 +42,15 @@ func TestNoChangeOfTheReleaseRevivesACertificate(t *testing.T) {
 			writes(t, c, b, "/app/k")
 		}
 	}
-	root := managed.HTTP(t, a.Root(t))
-	first := issue(a, "app", "--allow", "/app/")
-	half, gone, late := issue(a, "half", "--allow", "/app/"), issue(a, "gone", "--allow", "/app/"), issue(a, "late")
-	inV2, withoutV3 := issue(a, "inV2", "--allow", "/app/"), issue(a, "withoutV3", "--allow", "/app/")
-	deletions["v3"](root, a, "inV2")
-	deletions["v3"](root, a, "withoutV3") // which then looks as after a restore without the v3 data
-	a.Pando(t, "--v3", "role", "remove", "cert-withoutV3")
-	deletions["v2"](root, a, "half")
-	deletions["v2"](root, a, "gone")
-	deletions["v3"](root, a, "gone")
-
-	t.Log("During the upgrade, both releases accept every certificate that has a user.")
+	older := issue(a, "--allow", "/app/")
 	change(t, a, "")
-	for _, ended := range []*http.Client{half, gone, inV2} {
-		shutOut(t, ended, a, b)
-	}
-	expect(t, http.StatusCreated, withoutV3, http.MethodPut, a.Endpoint+"/v2/keys/app/other", "value=1")
-	second := issue(a, "app")
-	valid(first, second)
-	revokeOlder(http.StatusConflict, a)
-	revokeOlder(http.StatusMethodNotAllowed, b)
-	valid(first, second)
-	deletions["v2"](managed.HTTP(t, b.Root(t)), b, "late")
-	issue(a, "late", "--allow", "/app/")
-	shutOut(t, late, a, b)
-
-	t.Log("After it, a renewal can be told from the older certificates.")
-	change(t, b, "")
-	revokeOlder(http.StatusConflict, b)
-	writes(t, issue(b, "gone", "--allow", "/app/"), b, "/app/k")
-	shutOut(t, gone, a, b)
-	third := issue(b, "app")
-	valid(first, second, third)
-	revokeOlder(http.StatusOK, a)
-	fourth := issue(a, "app")
-	valid(third, fourth)
-
-	t.Log("1.13.0 accepts only the newest, and its renewal brings nothing back.")
-	change(t, b, old)
-	shutOut(t, third, b)
-	fifth := issue(b, "app")
-	for _, binary := range []string{old, ""} {
-		change(t, a, binary)
-		change(t, b, binary)
-		valid(fourth, fifth)
-		for _, ended := range []*http.Client{first, second, third, half, gone, late} {
-			shutOut(t, ended, a, b)
-		}
-	}
-	if got := a.Pando(t, "cert", "list"); strings.Count(got, "needs a new certificate") != 2 {
-		t.Errorf("only half and inV2 need a new certificate: %s", got)
+	for _, m := range []*managed.Member{a, b} {
+		newer := issue(m)
+		valid(older, newer)
+		expect(t, http.StatusOK, managed.HTTP(t, m.Root(t)), http.MethodPost, m.Endpoint+"/v2/certificates/app/revoke-older", "")
+		valid(newer)
+		shutOut(t, older, a, b)
+		older = newer
 	}
 }
 

@@ -53,7 +53,6 @@ type Options struct {
 	V2       *auth.Service
 	V3       UsersV3
 	Policy   *policy.Service
-	Peers    peer.Network
 	Logger   *zap.Logger
 }
 
