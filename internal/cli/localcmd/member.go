@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pando/config"
+	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
 	"pando/internal/cli/flags"
 	"pando/internal/cli/session"
@@ -33,7 +34,8 @@ func DefineMemberFlags(f *flags.Set) *MemberFlags {
 	return c
 }
 
-// find looks for the member by the server's settings, else by `pando env`, else in the default directories.
+// find looks for the member by the server's settings, else in the default directories, else by an
+// earlier `pando env`. In this order, a plain `pando env` leads back from a copy to the machine's member.
 func (c *MemberFlags) find(s *session.Session) (*enroll.Local, error) {
 	dirs, named, err := session.LocalDirs(c.dataDir, c.name, c.configFile)
 	if err != nil {
@@ -43,7 +45,7 @@ func (c *MemberFlags) find(s *session.Session) (*enroll.Local, error) {
 		return enroll.FindLocal(dirs)
 	}
 	if chosen := dirOfRootEnv(); chosen != "" {
-		return enroll.FindLocal([]string{chosen})
+		dirs = append(dirs, chosen)
 	}
 	m, err := enroll.FindLocal(dirs)
 	if here := session.DirsInWorkingDir(); err != nil && len(here) > 1 {
@@ -53,7 +55,7 @@ func (c *MemberFlags) find(s *session.Session) (*enroll.Local, error) {
 }
 
 // findAndNote finds the member that `pando env` has chosen for the client's commands, unless a flag
-// names another. It says so if the client's commands would go elsewhere.
+// names another. It says so if a variable names another.
 func (c *MemberFlags) findAndNote(s *session.Session) (*enroll.Local, error) {
 	if *c != (MemberFlags{}) {
 		return c.find(s)
@@ -62,6 +64,12 @@ func (c *MemberFlags) findAndNote(s *session.Session) (*enroll.Local, error) {
 	m, err := chosen.find(s)
 	if err != nil {
 		return nil, err
+	}
+	if dirs, named, _ := session.LocalDirs("", "", ""); named && chosen.dataDir != "" {
+		if other, err := enroll.FindLocal(dirs); err == nil && other.Dir != m.Dir {
+			fmt.Fprintf(s.Err, "note: this command uses the member that `pando env` has chosen, at %s. "+
+				"For the other one, add --data-dir %s\n", m.Endpoint, console.Quote(dirs[0]))
+		}
 	}
 	if name := variableForOtherServer(m.Endpoint); name != "" {
 		fmt.Fprintf(s.Err, "note: this command uses the member on this machine, at %s, "+
