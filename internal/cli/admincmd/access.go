@@ -26,8 +26,12 @@ func AuthWho(ctx context.Context, s *session.Session, words []string) error {
 	if len(words) == 0 {
 		return exit.Usage("auth who needs a key, as in: pando auth who /app/config")
 	}
+	c, err := connectForAccess(ctx, s)
+	if err != nil {
+		return err
+	}
 	var answer struct{ Rows []policy.Row }
-	if err := askAccess(ctx, s, url.Values{"key": {words[0]}}, &answer); err != nil {
+	if err := c.Access(ctx, url.Values{"key": {words[0]}}, &answer); err != nil {
 		return err
 	}
 	return s.Format.Print(s.Out, console.JSONList(answer.Rows), func() error { return printRows(s.Out, answer.Rows) })
@@ -41,14 +45,6 @@ func connectForAccess(ctx context.Context, s *session.Session) (*client.Client, 
 		return c, nil
 	}
 	return c, err
-}
-
-func askAccess(ctx context.Context, s *session.Session, query url.Values, into any) error {
-	c, err := connectForAccess(ctx, s)
-	if err != nil {
-		return err
-	}
-	return c.Access(ctx, query, into)
 }
 
 func printRows(out io.Writer, rows []policy.Row) error {
@@ -83,10 +79,21 @@ func mayOf(r policy.Row) string {
 
 // AuthExport prints the users and roles of both APIs as one file.
 func AuthExport(ctx context.Context, s *session.Session, _ []string) error {
-	var file policy.File
-	if err := askAccess(ctx, s, nil, &file); err != nil {
+	c, err := connectForAccess(ctx, s)
+	if err != nil {
 		return err
 	}
+	// Only the notes come from the member's file, because 1.14.0 omits the star of a prefix there.
+	var served struct{ Notes []string }
+	if err := c.Access(ctx, nil, &served); err != nil {
+		return err
+	}
+	var rules policy.Rules
+	if err := c.Access(ctx, url.Values{"raw": {"true"}}, &rules); err != nil {
+		return err
+	}
+	file := rules.File()
+	file.Notes = served.Notes
 	return s.Format.Print(s.Out, file, func() error {
 		text, err := keyfile.FormatAccess(file)
 		if err == nil {
@@ -111,9 +118,16 @@ func AuthImport(f *flags.Set) session.Action {
 		if err != nil {
 			return err
 		}
-		body, err := session.AwaitInput(s, func() ([]byte, error) { return readAccessFile(words[0], s.In) })
+		file, err := session.AwaitInput(s, func() (policy.File, error) { return readAccessFile(words[0], s.In) })
 		if err != nil {
 			return err
+		}
+		body, err := json.Marshal(file.Portable())
+		if err != nil {
+			return err
+		}
+		if len(body) > policy.MaxBytes {
+			return fmt.Errorf("%w, also in JSON and with its aliases and paths written out", errLargeAccessFile)
 		}
 		query := url.Values{}
 		for name, isSet := range options {
@@ -124,7 +138,9 @@ func AuthImport(f *flags.Set) session.Action {
 			return err
 		}
 		for _, note := range result.Notes {
-			s.Warn(note)
+			if file.Concerns(note) {
+				s.Warn(note)
+			}
 		}
 		return s.Show(console.JSONList(result.Changes), func() {
 			for _, change := range result.Changes {
@@ -134,42 +150,30 @@ func AuthImport(f *flags.Set) session.Action {
 	}
 }
 
-// readAccessFile returns the body of the request for a file, or for standard input if the name is "-".
-func readAccessFile(name string, in io.Reader) ([]byte, error) {
+var errLargeAccessFile = errors.New("a file of users and roles may have at most " + strconv.Itoa(policy.MaxBytes>>20) + " MiB")
+
+// readAccessFile reads a file, or standard input if the name is "-".
+func readAccessFile(name string, in io.Reader) (policy.File, error) {
 	if name == "-" {
 		name = "standard input"
 	} else {
 		file, err := os.Open(name)
 		if err != nil {
-			return nil, err
+			return policy.File{}, err
 		}
 		defer file.Close()
 		in = file
 	}
-	body, err := encodeAccessFile(in)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return body, nil
-}
-
-var errLargeAccessFile = errors.New("a file of users and roles may have at most " + strconv.Itoa(policy.MaxBytes>>20) + " MiB")
-
-func encodeAccessFile(in io.Reader) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(in, policy.MaxBytes+1))
-	if err != nil {
-		return nil, err
-	}
 	if len(text) > policy.MaxBytes {
-		return nil, errLargeAccessFile
+		err = errLargeAccessFile
 	}
-	file, err := keyfile.ParseAccess(text)
+	var parsed policy.File
+	if err == nil {
+		parsed, err = keyfile.ParseAccess(text)
+	}
 	if err != nil {
-		return nil, err
+		return parsed, fmt.Errorf("%s: %w", name, err)
 	}
-	body, err := json.Marshal(file)
-	if len(body) > policy.MaxBytes {
-		return nil, fmt.Errorf("%w, also in JSON and with its aliases written out", errLargeAccessFile)
-	}
-	return body, err
+	return parsed, nil
 }

@@ -12,7 +12,7 @@ import (
 // Export returns the file that describes the rules. mappings are for its notes.
 func (s *Service) Export(v *store.View, mappings []Mapping) File {
 	r := s.rulesAt(v)
-	f := r.file()
+	f := r.File()
 	f.Notes = append(r.notesOnAPIs(s.o.OffersV3()), r.notesOnRemovedRoles()...)
 	for _, dir := range s.o.Guard.At(v).Shares {
 		f.Notes = append(f.Notes, "Both APIs share the directory "+Word(dir)+".")
@@ -63,7 +63,8 @@ func leftOut(api API) string {
 	return "v3 has not been used, so its users and roles are left out."
 }
 
-func (r *Rules) file() File {
+// File returns the file that describes the rules, without notes.
+func (r *Rules) File() File {
 	f, apis := File{Roles: map[string]Role{}, Users: map[string]User{}}, r.inUse()
 	for _, name := range r.roleNames(apis) {
 		f.Roles[name] = r.roleEntry(name)

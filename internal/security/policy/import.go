@@ -50,18 +50,19 @@ func (s *Service) Import(ctx context.Context, f File, o ImportOptions) (Result, 
 		return Result{}, err
 	}
 	rules := s.Rules()
-	steps, err := plan(rules, &f, &o)
+	spared := sparedByPrune(rules, &f)
+	steps, err := plan(rules, &f, spared, &o)
 	if err != nil {
 		return Result{}, err
 	}
 	if ctx, err = s.admit(ctx, o.Caller, steps); err != nil {
 		return Result{}, err
 	}
-	if err := s.checkSteps(rules, steps, &o); err != nil {
+	if err := s.checkSteps(rules, steps, spared, &o); err != nil {
 		return Result{}, err
 	}
 	result := Result{Changes: []Change{}, Notes: notesOnLeftOut(rules, &f)}
-	if spared := sparedByPrune(rules, &f); o.Prune && spared != nil {
+	if o.Prune && spared != nil {
 		result.Notes = append(result.Notes, "--prune keeps the users of `pando cert`, which `pando user remove` removes: "+strings.Join(spared, ", "))
 	}
 	for _, step := range steps {
@@ -73,7 +74,7 @@ func (s *Service) Import(ctx context.Context, f File, o ImportOptions) (Result, 
 	return result, s.run(ctx, steps, o.From)
 }
 
-func (s *Service) checkSteps(r *Rules, steps []step, o *ImportOptions) error {
+func (s *Service) checkSteps(r *Rules, steps []step, spared []string, o *ImportOptions) error {
 	if s.o.ChangesV3 == nil && slices.Contains(apisOf(steps), V3) {
 		return refuse(http.StatusConflict, "the file changes v3, which this member does not serve. Ask another member")
 	}
@@ -86,7 +87,8 @@ func (s *Service) checkSteps(r *Rules, steps []step, o *ImportOptions) error {
 			removed = append(removed, step.name)
 		}
 	}
-	lost, all := len(sortedSet(removed)), len(without(r.userNames(r.inUse()), []string{auth.RootName}))
+	// The spared users do not count, or they would let a truncated file remove all others.
+	lost, all := len(sortedSet(removed)), len(without(r.userNames(r.inUse()), sortedSet(spared, []string{auth.RootName})))
 	if 2*lost > all {
 		return refuse(http.StatusConflict, "pruning would remove %d of %d users. "+
 			"Check them with --dry-run --force, and add --force (force=true) to remove them", lost, all)
@@ -110,6 +112,11 @@ func notesOnLeftOut(r *Rules, f *File) []string {
 		}
 	}
 	return notes
+}
+
+// Concerns reports whether a note on the import of f.Portable() also holds for f.
+func (f *File) Concerns(note string) bool {
+	return !slices.ContainsFunc(bothAPIs, func(api API) bool { return note == leftOut(api) && !f.hasSection(api) })
 }
 
 func (f *File) hasSection(api API) bool {

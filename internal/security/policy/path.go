@@ -57,6 +57,28 @@ func JoinPaths(prefixes, keys []string) (paths []string) {
 	return paths
 }
 
+// Portable returns the same rules in a form that a member of 1.14.0 also reads correctly. That release
+// takes /app for /app*. So each path ends with a slash, and the sections have the remaining rights.
+func (f *File) Portable() File {
+	roles := map[string]Role{}
+	for name, role := range f.Roles {
+		portable := Role{ReadWrite: directories(role.ReadWrite), Read: directories(role.Read)}
+		for _, api := range bothAPIs {
+			if role.existsIn(api, name) {
+				portable.setSection(api, role.grantsIn(api, name).minus(portable.pathsIn(api, name)))
+			}
+		}
+		roles[name] = portable
+	}
+	return File{Roles: roles, Users: f.Users}
+}
+
+// directories returns those prefixes of some paths that end with a slash.
+func directories(paths []string) []string {
+	prefixes, _ := SplitPaths(paths)
+	return slices.DeleteFunc(prefixes, func(prefix string) bool { return !strings.HasSuffix(prefix, "/") })
+}
+
 // WithLocks returns some paths, and the paths of the locks that have the names of their keys.
 func WithLocks(paths []string) []string {
 	all := slices.Clone(paths)

@@ -84,8 +84,7 @@ func (s *step) changes() (all []Change) {
 }
 
 // plan returns the steps from the rules to a file, in the order in which they have to run.
-func plan(r *Rules, f *File, o *ImportOptions) (steps []step, err error) {
-	spared := sparedByPrune(r, f)
+func plan(r *Rules, f *File, spared []string, o *ImportOptions) (steps []step, err error) {
 	for _, api := range r.inUse() {
 		p := planner{api: api, has: r.of(api), file: f, o: o, spared: spared, roleAfter: map[string]bool{}}
 		if err := p.planRoles(); err != nil {

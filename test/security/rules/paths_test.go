@@ -75,13 +75,21 @@ func TestPrefixesOfTheLastReleaseKeepTheirMeaning(t *testing.T) {
 	if inV2, inV3 := writable(t, m, dir, "new"); strings.Contains(inV2+inV3, "secret") || !strings.Contains(inV3, "web/k") {
 		t.Errorf("a path that is given to the last release allows %q in v2 and %q in v3", inV2, inV3)
 	}
-	m.Pando(t, "auth", "import", clitest.Saved(t, "roles: {team: {read: [/], v2: {read: [/prod/web*]}, v3: {read: [/prod/web*], write: [/k]}}}\nusers: {ann: [team]}"))
+	m.Pando(t, "auth", "import", clitest.Saved(t, "roles: {team: {readwrite: [/prod/web]}}\nusers: {ann: [team]}"))
+	m.Pando(t, "cert", "ann", "--out", dir)
+	if inV2, inV3 := writable(t, m, dir, "ann"); inV2 != "web web/k" || inV3 != inV2 {
+		t.Errorf("a file that is given to the last release allows %q in v2 and %q in v3", inV2, inV3)
+	}
+	m.Pando(t, "auth", "import", clitest.Saved(t, "roles: {team: {read: [/, /prod/web*], v3: {write: [/k]}}}"))
+	before := m.Pando(t, "auth", "export")
+	wantOutput(t, m.Pando(t, "auth", "import", "--prune", clitest.Saved(t, before)), "")
 	must.Succeed(t, m.Stop())
 	m.Options.Binary = ""
 	m.Restart(t)
 	m.Await(t)
 
 	export := m.Pando(t, "auth", "export")
+	wantOutput(t, before, export)
 	if !strings.Contains(export, "/dir/, /prod/web*]\n    read: [conf*]") || !strings.Contains(export, "read: [/, /prod/web*]") {
 		t.Errorf("the export is\n%s", export)
 	}
@@ -103,6 +111,12 @@ func TestPruneLeavesTheUsersOfPandoCert(t *testing.T) {
 	m.Pando(t, "user", "grant", "patroni", "--roles", "root")
 	empty := clitest.Saved(t, "users: {}")
 	wantOutput(t, m.Pando(t, "auth", "import", "--prune", "--force", empty), "- v2 user patroni: role root\n")
+
+	m.Pando(t, "auth", "import", clitest.Saved(t, "users: {ci: [root]}"))
+	if out, err := m.Command(t, "auth", "import", "--prune", empty).CombinedOutput(); err == nil || !strings.Contains(string(out), "1 of 1 users") {
+		t.Errorf("a file that has lost all its users gives %v\n%s", err, out)
+	}
+	wantOutput(t, m.Pando(t, "auth", "import", "--prune", "--force", empty), "- v2 user ci\n- v3 user ci\n")
 	if inV2, inV3 := writable(t, m, dir, "patroni"); inV2 != "web web/k" || inV3 != inV2 {
 		t.Errorf("patroni writes %q in v2 and %q in v3", inV2, inV3)
 	}
@@ -126,7 +140,7 @@ func TestCertFollowsPandoEnv(t *testing.T) {
 		for _, line := range []string{"cert revoke app", "token"} {
 			cmd := drill.Command(t, strings.Fields(line)...)
 			cmd.Dir, cmd.Env = home, append(cmd.Env, "PANDO_DATA_DIR="+variable)
-			if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "note:") {
+			if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "note:") != (variable != "") {
 				t.Errorf("%s: %v\n%s", line, err, out)
 			}
 		}
@@ -134,6 +148,11 @@ func TestCertFollowsPandoEnv(t *testing.T) {
 		if list := drill.Pando(t, "cert", "list", "--data-dir", original.Dir); !strings.HasPrefix(list, "app ") {
 			t.Fatalf("the original has the certificates %q", list)
 		}
+	}
+	back := drill.Command(t, "env")
+	back.Dir, back.Env = home, append(back.Env, "PANDO_DATA_DIR=")
+	if out, err := back.Output(); err != nil || !strings.Contains(string(out), original.Dir) {
+		t.Errorf("a plain `pando env` does not lead back to the original: %v\n%s", err, out)
 	}
 }
 

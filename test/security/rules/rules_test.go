@@ -78,6 +78,9 @@ func TestAnImportNeverOpensAnAPI(t *testing.T) {
 	if export := clitest.Run(t, withoutV3, "auth export"); !strings.HasSuffix(export, exampleFile(t)) || !strings.Contains(export, "# v3 has not been used") {
 		t.Errorf("the export is\n%s", export)
 	}
+	if _, said, err := clitest.Try(t, withoutV3.Endpoint, "auth import "+clitest.Saved(t, "roles: {r: {read: [/a, /b*]}}")); err != nil || said != "" {
+		t.Errorf("a file without sections gives %v: %s", err, said)
+	}
 
 	withoutV2 := server.Start(t, server.Options{Args: []string{"--enable-v2=false"}})
 	clitest.Run(t, withoutV2, "--v3 set /k v")
