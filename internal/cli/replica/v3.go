@@ -195,6 +195,7 @@ func (r *v3Replica) follow(ctx context.Context, lease *trackedLease) error {
 		lease.lapsed = lease.lapsed || (lease.isCopy && overdue)
 	}
 	lease.expires = asked.Add(time.Duration(there.TTL) * time.Second)
+	// The copy is looked at three times in its TTL, and just after the original would end.
 	lease.due = asked.Add(time.Duration(min(there.TTL/3, source.TTL+1)) * time.Second)
 	return nil
 }

@@ -201,7 +201,8 @@ func (l *Log) Add(r *Record) {
 }
 
 // Repeats reports whether a client has renewed a key with a similar TTL a moment ago, so that this
-// renewal need not be recorded. Only the apply goroutine calls it.
+// renewal need not be recorded. A TTL that is halved or doubled never counts as similar. Only the
+// apply goroutine calls it.
 func (l *Log) Repeats(key string, ttl int64, client *traffic.Client, now int64) bool {
 	hash := maphash.String(l.seed, key) ^ maphash.Comparable(l.seed, client) + uint64(bits.Len64(uint64(ttl)))
 	last := &l.renewed[hash%renewalSlots]

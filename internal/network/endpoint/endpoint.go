@@ -28,7 +28,8 @@ func NewTransport(o Options) *Transport {
 	over := func(dial urls.Dial, c *tls.Config) *http.Transport {
 		return &http.Transport{
 			DialContext: dial, DialTLSContext: secured(dial, c, o.Timeout),
-			TLSClientConfig: c, TLSHandshakeTimeout: o.Timeout, // for a tunnel through HTTPS_PROXY
+			// These two are for a tunnel through HTTPS_PROXY, which keeps the CAs that c has now.
+			TLSClientConfig: c, TLSHandshakeTimeout: o.Timeout,
 			MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute,
 		}
 	}
