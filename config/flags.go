@@ -226,8 +226,8 @@ func (f *flags) webFlags(s *flag.FlagSet) {
 			"only if a port has its default listen URLs, or all client URLs are on loopback. Browsers may then "+
 			"use IP addresses and the server's own names.")
 	s.BoolVar(&f.cfg.RemoteBackups, "remote-backups", false,
-		"While authentication is off, let other machines download a backup of all data: /v2/snapshot, or a v3 "+
-			"snapshot with v2 keys. Without this flag, only the server's own machine may download it.")
+		"While authentication is off, let other machines run pando backup. Their v3 snapshots then have "+
+			"the v2 keys even if the v2 API is closed to them.")
 	f.selfFlags(s)
 	f.ui = choice{value: "on", of: []string{"off", "readonly", "on"}}
 	s.Var(&f.ui, "ui",

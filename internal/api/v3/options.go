@@ -61,8 +61,11 @@ type Options struct {
 
 	// Backup returns the state of both APIs, as of one entry. Its caller closes the result.
 	Backup func() (snapshot.Backup, error)
-	// RemoteBackups lets any machine get v2's keys in a snapshot while no API has passwords.
+	// RemoteBackups lets any machine get v2's keys in a snapshot while no API has passwords, even
+	// if that machine cannot reach the v2 API.
 	RemoteBackups bool
+	// HTTPElsewhere says that gRPC is served at an address where HTTP, and so the v2 API, is not.
+	HTTPElsewhere bool
 
 	// Budget bounds what clients hold, together with those of the v2 API.
 	Budget *budget.Budget

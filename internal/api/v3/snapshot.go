@@ -12,9 +12,7 @@ import (
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 
 	"pando/internal/api/grpcserver"
 	"pando/internal/network/httpconn"
@@ -32,11 +30,7 @@ const quorumPatience = 2 * time.Second
 // tooSlow is the reason that the log gives for disconnecting a slow reader.
 const tooSlow = "it reads a snapshot too slowly"
 
-// errRemoteSnapshot refuses a caller whom /v2/snapshot refuses too.
-var errRemoteSnapshot = status.Error(codes.PermissionDenied, "this snapshot would have the keys of the v2 API, so while "+
-	"authentication is off, it is only sent to the machine of the server; --remote-backups opens it to everybody who can reach this port")
-
-// Snapshot sends the database, then the v2 half as an appendix if that half has keys, and then the
+// Snapshot sends the database, then the v2 half as an appendix if that half has data, and then the
 // SHA-256 of both. Without a quorum it sends what this member has: that is when a snapshot is needed most.
 func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	ctx := stream.Context()
@@ -49,7 +43,7 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	account := grpcserver.CallOf(ctx).Account()
 	to := &blobs{stream: stream, guard: m.options.Guard, account: account, sum: sha256.New()}
 	send := m.sendDatabase
-	if hasKeys(m.view().Root().Child(store.KeysPrefix[1:])) {
+	if hasV2Data(m.view()) && !m.hidesV2(ctx) {
 		send = m.sendBoth
 	}
 	if err := send(to); err != nil {
@@ -112,17 +106,32 @@ func (m *maintenanceServer) sendBoth(to *blobs) error {
 	return err
 }
 
-// allowV2Half refuses a caller who may have the database, but whom /v2/snapshot would refuse.
-func (m *maintenanceServer) allowV2Half(ctx context.Context) error {
-	switch m.options.Guard.Now().Need(access.V3, access.Server) {
-	case access.RootV2:
-		return m.authorizer.allowRootV2(ctx)
-	case access.Anybody:
-		if !m.options.RemoteBackups && !fromThisMachine(ctx) {
-			return errRemoteSnapshot
+// hasV2Data reports whether a restore of the database alone would lose keys, users, roles or shares.
+func hasV2Data(v *store.View) bool {
+	for _, path := range []string{store.KeysPrefix, "/2/users", "/2/roles"} {
+		dir, missing := v.Lookup(path)
+		if missing == nil && hasKeys(dir) {
+			return true
 		}
 	}
-	return nil // the stream admits only v3's root, at each message
+	return len(v.Shares) > 0
+}
+
+// hidesV2 reports whether the caller gets only the database, as from etcd, because it has no other
+// way to the v2 keys: it has no login, the v2 API is closed to it, and /v2/snapshot would refuse it.
+func (m *maintenanceServer) hidesV2(ctx context.Context) bool {
+	guard := m.options.Guard
+	reachesV2 := guard.Serves(m.view(), access.WithV2) && !m.options.HTTPElsewhere
+	return !reachesV2 && !guard.Now().Any() && !m.options.RemoteBackups && !fromThisMachine(ctx)
+}
+
+// allowV2Half demands v2's root if only v2 has passwords. If v3 has passwords, the stream admits only
+// v3's root, at each message.
+func (m *maintenanceServer) allowV2Half(ctx context.Context) error {
+	if m.options.Guard.Now().Need(access.V3, access.Server) == access.RootV2 {
+		return m.authorizer.allowRootV2(ctx)
+	}
+	return nil
 }
 
 // machineKey is the metadata by which the gateway tells where a request in JSON comes from.
