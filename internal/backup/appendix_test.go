@@ -43,21 +43,10 @@ func TestSnapshotHasBothAPIs(t *testing.T) {
 		t.Errorf("after the undo there are %q", got)
 	}
 
-	// The revision stays, as servedBy checks, and the index jumps. The directory is still shared.
-	dir := newPath(t)
-	must.Output(t, server.Etcdctl(t, "snapshot", "restore", file, "--data-dir", dir))
-	restored := want.servedBy(t, server.Options{Dir: dir})
-	if index := server.Put(t, restored.Endpoint, "/s/four", "4").Node.ModifiedIndex; index < 100_000_000 {
-		t.Errorf("the next index is %d", index)
-	}
-	if got, err := content.Connect(t, restored.Endpoint).Get(t.Context(), "/s/four"); err != nil || len(got.Kvs) != 1 {
-		t.Errorf("a shared key in v3: %v, %v", got, err)
-	}
-
 	whole, err := os.ReadFile(file)
 	must.Succeed(t, err, os.WriteFile(file, whole[:len(whole)-32], 0o600))
-	dir = newPath(t)
-	pando(t, "restore", file, "--data-dir", dir, "--skip-hash-check")
+	dir := newPath(t)
+	pando(t, "restore", file, "--data-dir", dir, "--skip-hash-check", "--bump-index", "0")
 	want.servedBy(t, server.Options{Dir: dir})
 
 	whole[len(whole)-100] ^= 1
@@ -71,7 +60,8 @@ func TestEtcdRestoresASnapshotOfBothAPIs(t *testing.T) {
 	need.Test(t, need.Program("etcd", "etcdctl"))
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	want, file := both{v3: fillBoth(t, s).v3}, saved(t, s)
+	whole, file := fillBoth(t, s), saved(t, s)
+	want := both{v3: whole.v3}
 	server.RealEtcdctl(t, "3", "snapshot", "status", file)
 	o := server.Options{Dir: newPath(t), Peer: server.FreeAddr(t), Args: []string{"--enable-v2"}}
 	server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", o.Dir,
@@ -86,12 +76,29 @@ func TestEtcdRestoresASnapshotOfBothAPIs(t *testing.T) {
 		t.Error("the refusal has changed the directory")
 	}
 
+	// If the file is lost, the database still has both APIs. Only its directory proves that they belong together.
+	database, rescued, copied := o.Dir+"/member/snap/db", newPath(t), newPath(t)
+	whole.inspectedIn(t, database)
+	pando(t, "restore", database, "--data-dir", rescued, "--skip-hash-check", "--bump-index", "0")
+	whole.servedBy(t, server.Options{Dir: rescued})
+	leavesV2Out := func(database string) {
+		t.Helper()
+		const warning = "also has v2 data, which is left out"
+		dir := newPath(t)
+		clitest.Says(t, 0, []string{"inspect", database}, warning)
+		clitest.Says(t, 0, []string{"restore", database, "--data-dir", dir, "--skip-hash-check"}, warning)
+		want.servedBy(t, server.Options{Dir: dir})
+	}
+	must.Succeed(t, os.WriteFile(copied, must.Read(t, database), 0o600))
+	leavesV2Out(copied)
+
 	o.Binary = "etcd"
 	etcd := want.servedBy(t, o)
 	must.Succeed(t, errOf(content.Connect(t, etcd.Endpoint).Put(t.Context(), "later", "1")))
 	want = readBoth(t, etcd)
 	_ = etcd.Stop() // etcd ends by the signal
-	want.inspectedIn(t, o.Dir+"/member/snap/db")
+	want.inspectedIn(t, database)
+	leavesV2Out(database)
 	pando(t, "restore", o.Dir, "--data-dir", newPath(t))
 	o.Binary = ""
 	want.servedBy(t, o)

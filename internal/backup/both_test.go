@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/test/harness/clitest"
 	"pando/test/harness/cluster"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -284,6 +285,32 @@ func TestSharesInACopyByEtcdctl(t *testing.T) {
 		must.Succeed(t, connect(t, s).Share(t.Context(), "/s", ""))
 		if r, err := content.Connect(t, s.Endpoint).Get(t.Context(), "/s/a"); err != nil || len(r.Kvs) != 1 {
 			t.Errorf("shared again, v3 has %v, %v", r, err)
+		}
+	}
+}
+
+// The copy's indexes are lower than the original's, so a swap and a release no longer match their keys.
+func TestCommandsNameTheWritesThatEtcdctlHasLost(t *testing.T) {
+	need.Test(t, need.Program("etcd", "etcdctl"))
+	t.Parallel()
+	s := server.Start(t, server.Options{Binary: "etcd", Args: []string{"--enable-v2"}})
+	for key, method := range map[string]string{"/release": http.MethodPut, "/lock": http.MethodDelete} {
+		index := server.Put(t, s.Endpoint, key, "v1").Node.ModifiedIndex
+		if a := server.Do(t, s.Endpoint, method, fmt.Sprint("/v2/keys", key, "?value=v2&prevIndex=", index)); !a.OK() {
+			t.Fatal(a)
+		}
+	}
+	server.Put(t, s.Endpoint, "/last", "1") // the log now shows that the writes above are committed
+	s.Kill()
+	copied := newPath(t)
+	server.RealEtcdctl(t, "2", "backup", "--data-dir", s.Dir, "--backup-dir", copied)
+	for _, command := range []string{"inspect DIR", "restore DIR --data-dir NEW", "backup --data-dir DIR --backup-dir NEW"} {
+		on := func(dir string) []string {
+			return strings.Fields(strings.NewReplacer("DIR", dir, "NEW", newPath(t)).Replace(command))
+		}
+		clitest.Says(t, 0, on(copied), "warning: a write with prevIndex may be lost", `"/release"`, `"/lock"`)
+		if out := server.Pando(t, on(s.Dir)...); strings.Contains(out, "warning") {
+			t.Errorf("%s warns of the original:\n%s", command, out)
 		}
 	}
 }

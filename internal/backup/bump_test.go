@@ -17,6 +17,7 @@ func TestRestoreGivesOutNoIndexAgain(t *testing.T) {
 	clitest.Run(t, s, "set --v3 /a 1")
 	snapshot := saved(t, s) // without v2 keys
 	clitest.Run(t, s, "set /a 1", "backup "+file)
+	ofBoth := saved(t, s)
 	must.Succeed(t, s.Stop())
 	const revision = 2
 	const usual = 100_000_000 // with ten times as much, the third restore would pass the 32 bits of old clients
@@ -27,6 +28,7 @@ func TestRestoreGivesOutNoIndexAgain(t *testing.T) {
 		"a backup":             {[]string{file}, usual},
 		"a directory":          {[]string{s.Dir}, usual},
 		"no jump":              {[]string{file, "--bump-index", "0"}, 0},
+		"a snapshot of both":   {[]string{ofBoth}, usual},
 		"a v3 snapshot":        {[]string{snapshot}, 0},
 		"a raised v3 snapshot": {[]string{snapshot, "--bump-index", "5000"}, 5000},
 	} {

@@ -45,13 +45,17 @@ func (d Directory) Copy(to Directory) error {
 // RefuseHalfRestored refuses a directory that etcd's tools have restored from a snapshot of both APIs,
 // because they keep only v3. Once etcd has served the directory, it may have the only copy of newer keys.
 func (d Directory) RefuseHalfRestored() error {
-	last, err := wal.LastCommitted(fsys.OS, cmp.Or(d.WALDir, datadir.InMember(d.DataDir, datadir.WAL)), math.MaxUint64)
-	hadLeader := last.Term > 1 // a restore writes its entries in term 1
-	if err != nil || hadLeader || !hasAppendix(datadir.InMember(d.DataDir, datadir.Snap, datadir.Database)) {
+	if !d.neverHadLeader() || !hasAppendix(datadir.InMember(d.DataDir, datadir.Snap, datadir.Database)) {
 		return nil
 	}
-	return errors.New("etcd's tools have restored the data from a snapshot that has v2 keys too, and have left those keys out. " +
+	return errors.New("etcd's tools have restored the data from a snapshot that has v2 keys or users too, and have left those out. " +
 		"Restore the snapshot into an empty directory with `pando restore FILE --data-dir DIR`")
+}
+
+// neverHadLeader reports whether the log can be read, and has committed only what a restore writes, in term 1.
+func (d Directory) neverHadLeader() bool {
+	last, err := wal.LastCommitted(fsys.OS, cmp.Or(d.WALDir, datadir.InMember(d.DataDir, datadir.WAL)), math.MaxUint64)
+	return err == nil && last.Term <= 1
 }
 
 func (d Directory) refuseQuarantined() error {

@@ -9,7 +9,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"strings"
 
+	"pando/internal/host/datadir"
 	"pando/internal/security/access"
 	"pando/internal/v3db"
 	"pando/snapshot"
@@ -17,7 +20,7 @@ import (
 	"pando/store/compat"
 )
 
-// A file of `etcdctl snapshot save` is a bbolt database and its SHA-256. If Pando had v2 keys, the v2
+// A file of `etcdctl snapshot save` is a bbolt database and its SHA-256. If Pando had v2 data, the v2
 // half lies between the two, as a snapshot.Appendix.
 const (
 	boltMagic       = 0xED0CDAED
@@ -55,26 +58,38 @@ func checkHash(r io.Reader, size int64, hashOptional bool) (int64, error) {
 }
 
 // v2Half returns the unverified v2 half of such a file, or nil if it has none. end is the file's size
-// without the hash.
-func v2Half(file *os.File, size, end int64, database v3db.Summary) (*io.SectionReader, error) {
+// without the hash. leftOut says that the file has a v2 half which may not belong to the database.
+func v2Half(file *os.File, size, end int64, database v3db.Summary) (_ *io.SectionReader, leftOut bool, _ error) {
 	if has, err := snapshot.HasAppendix(file, database.Bytes); !has {
-		return nil, err
+		return nil, false, err
 	}
 	half, err := snapshot.OpenAppendix(file, database.Bytes, end)
 	if hasHash := end < size; hasHash {
-		return half, err
+		return half, false, err
 	}
-	// A file without a hash may be a server's database, in which etcd's restore has left an appendix.
-	// That appendix is damaged, or older than the database.
+	// A file without a hash may be a server's database, in which etcd's restore has left an appendix
+	// and overwritten the index. Once etcd has served it, the appendix is damaged or out of date.
 	var found snapshot.Found
 	if err == nil {
 		found, err = snapshot.Verify(io.NewSectionReader(half, 0, half.Size()), half.Size(), nil)
 	}
-	if err != nil || (database.Index != 0 && database.Index != found.Meta.Index) {
-		return nil, nil
+	sameIndex := database.Index == 0 || database.Index == found.Meta.Index
+	if err == nil && (sameIndex || isUnservedDatabase(file.Name())) {
+		return half, false, nil
 	}
-	return half, nil
+	return nil, true, nil
 }
+
+// isUnservedDatabase reports whether a file is the database of a restored directory that has never served.
+func isUnservedDatabase(name string) bool {
+	path, err := filepath.Abs(name)
+	dataDir, isDatabase := strings.CutSuffix(path, datadir.InMember(string(filepath.Separator), datadir.Snap, datadir.Database))
+	return err == nil && isDatabase && Directory{DataDir: dataDir}.neverHadLeader()
+}
+
+// V2LeftOutWarning follows the name of a file whose Contents have V2LeftOut.
+const V2LeftOutWarning = "also has v2 data, which is left out, because it may be damaged or older than the v3 data. " +
+	"Use the snapshot that etcd's tools have restored, or member/snap/db within the directory that they made"
 
 // inspectEtcds is InspectFile for such a file, or for a server's database.
 func (v Visitor) inspectEtcds(name string, r io.Reader, size int64) (*Contents, error) {
@@ -90,8 +105,9 @@ func (v Visitor) inspectEtcds(name string, r io.Reader, size int64) (*Contents, 
 		if err := checkPadding(file, end); err != nil {
 			return err
 		}
-		half, err := v2Half(file, size, end, *c.V3)
+		half, leftOut, err := v2Half(file, size, end, *c.V3)
 		if half == nil {
+			c.V2LeftOut = leftOut
 			return err
 		}
 		tree, err := v.scan(half, half.Size())
@@ -132,16 +148,17 @@ func (r *Restore) readEtcds(file *os.File, size int64, s *store.Store) (source, 
 	if err != nil {
 		return source{}, err
 	}
-	half, err := v2Half(file, size, end, found)
+	half, leftOut, err := v2Half(file, size, end, found)
 	if err != nil {
 		return source{}, err
 	}
 	if half == nil {
-		m := r.makeV2Half(s, found)
-		return source{meta: m, database: copyDatabase(file.Name(), end, m), ofEtcdctl: true, lacksV2: true}, nil
+		m := makeV2Half(s, found)
+		r.warnOfMissingV2(leftOut, found.AuthEnabled)
+		return source{meta: m, database: copyDatabase(file.Name(), found.Bytes, m), lacksV2: true}, nil
 	}
 	loaded, err := loadV2Half(half, half.Size(), s)
-	src := source{meta: loaded.Meta, ofEtcdctl: true}
+	src := source{meta: loaded.Meta}
 	if s.HasV3() { // otherwise the database is only there for etcd's tools
 		src.database = copyDatabase(file.Name(), found.Bytes, loaded.Meta)
 	}
@@ -149,21 +166,25 @@ func (r *Restore) readEtcds(file *os.File, size int64, s *store.Store) (source, 
 }
 
 // makeV2Half makes s the empty v2 half that belongs to a database.
-func (r *Restore) makeV2Half(s *store.Store, found v3db.Summary) snapshot.Meta {
+func makeV2Half(s *store.Store, found v3db.Summary) snapshot.Meta {
 	m := snapshot.Meta{Index: max(found.Index, 1), Term: 1}
 	s.Apply(m.Index, m.Term, opensV3(found.ClusterVersion))
 	ofEtcd34 := found.ClusterVersion != "" && !compat.Applied(s).Before34() // only etcd stores a version
 	for _, restriction := range restrictions(found.AuthEnabled, ofEtcd34) {
 		s.Apply(m.Index, m.Term, restriction.Command())
 	}
-	if r.Warnings != nil {
-		fmt.Fprintf(r.Warnings, "warning: %s is a snapshot of the v3 API: it has no v2 keys, v2 users or shares\n", r.File)
-		if found.AuthEnabled {
-			fmt.Fprintln(r.Warnings, "warning: its passwords do not guard v2 keys, "+
-				"so the v2 API is off unless the server has --enable-v2")
-		}
-	}
 	return m
+}
+
+func (r *Restore) warnOfMissingV2(leftOut, v3Passwords bool) {
+	warnings, what := cmp.Or(r.Warnings, io.Discard), "is a snapshot of the v3 API: it has no v2 keys, v2 users or shares"
+	if leftOut {
+		what = V2LeftOutWarning
+	}
+	fmt.Fprintln(warnings, "warning:", r.File, what)
+	if v3Passwords {
+		fmt.Fprintln(warnings, "warning: its passwords do not guard v2 keys, so the v2 API is off unless the server has --enable-v2")
+	}
 }
 
 // copyDatabase returns source.database for the first bytes of a file.

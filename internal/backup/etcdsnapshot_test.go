@@ -92,7 +92,7 @@ func TestSnapshotInPlaceOfDatabase(t *testing.T) {
 	must.Succeed(t, os.MkdirAll(filepath.Dir(database), 0o700), os.Rename(saved(t, s), database))
 	advice := []string{"restore", database, "--skip-hash-check", "--data-dir"}
 	server.Launch(t, server.Options{Dir: dir, Args: force}).Exits(t, 1, "pando "+strings.Join(advice, " "), "failed to join")
-	pando(t, append(advice, restored)...)
+	pando(t, append(advice, restored, "--bump-index", "0")...)
 	want.servedBy(t, server.Options{Dir: restored})
 }
 

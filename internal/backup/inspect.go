@@ -24,8 +24,11 @@ type Contents struct {
 	V3Bytes int64         // of the v3 database; 0 if there is none
 	V3      *v3db.Summary // nil if there is no database, or if it was not opened
 	NoHash  bool          // a bare database, whose values nothing vouches for
+	// V2LeftOut says that such a database is followed by a v2 half which cannot be used.
+	V2LeftOut bool
 
-	// ClusterVersion, Members and LogEnd are known for a data directory only.
+	// The remaining fields are known for a data directory only.
+	V2Auth         bool
 	ClusterVersion string
 	Members        []store.Member
 	LogEnd         wal.Position // with the entries that are not known to be committed
@@ -119,7 +122,7 @@ func (d Directory) Inspect(v Visitor) (c *Contents, err error) {
 		if err != nil {
 			return err
 		}
-		c.LogEnd = r.logEnd
+		c.LogEnd, c.V2Auth = r.logEnd, r.store.View().AuthEnabled()
 		c.ClusterVersion, c.Members = r.store.View().ClusterVersion(), r.store.View().Members()
 		if !r.store.View().V3 {
 			return nil

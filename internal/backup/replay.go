@@ -41,6 +41,15 @@ func (r *replay) config() recovery.Config {
 	}
 }
 
+// warningLog prints what a server would warn of, such as the keys that have lost a write.
+func (d Directory) warningLog() *zap.Logger {
+	lines := zapcore.NewConsoleEncoder(zapcore.EncoderConfig{
+		MessageKey: "message", LevelKey: "level", ConsoleSeparator: " ",
+		EncodeLevel: func(_ zapcore.Level, line zapcore.PrimitiveArrayEncoder) { line.AppendString("warning:") },
+	})
+	return zap.New(zapcore.NewCore(lines, zapcore.AddSync(cmp.Or(d.Warnings, io.Discard)), zap.WarnLevel))
+}
+
 func (r *replay) database() string { return filepath.Join(r.scratch, datadir.Database) }
 
 // begin returns an empty machine. It is called again if a running server has spoiled an attempt.
@@ -50,7 +59,7 @@ func (r *replay) begin() recovery.Trial {
 	}
 	r.store = store.New(store.Options{HistorySize: historySize, HistoryBytes: host.ProcessMemoryLimit().Events()})
 	r.machine = machine.New(machine.Options{
-		Store: r.store, Database: r.database(), Logger: zap.NewNop(), V2ByDefault: r.toBeServed,
+		Store: r.store, Database: r.database(), Logger: r.from.warningLog(), V2ByDefault: r.toBeServed,
 		V3: v3db.Options{Store: r.store, Logger: zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic))},
 	})
 	r.machine.Database().Stop() // so that it fails on a full disk, where a server would wait

@@ -41,8 +41,8 @@ type Restore struct {
 	// old event would pass the jump without an error.
 	// The revision of the v3 API jumps as far, and earlier ones count as compacted.
 	Bump uint64
-	// BumpByDefault sets Bump to DefaultBump if File has a v2 half. A file of `etcdctl snapshot save`
-	// still keeps its revision, as with etcd's tools, so that hashes can be compared after a move.
+	// BumpByDefault sets Bump to DefaultBump if File has a v2 half. Any other file keeps its revision,
+	// as with etcd's tools, so that hashes can be compared after a move.
 	BumpByDefault bool
 	// BumpRevision is how far the revision alone jumps, in place of Bump. As in etcdutl it goes together
 	// with MarkCompacted, by which the user confirms that earlier revisions cannot be read any more.
@@ -59,8 +59,8 @@ type source struct {
 	meta snapshot.Meta
 	// database writes the v3 half to a file, durably except for its name. It is nil if there is none.
 	database func(file string) error
-	// ofEtcdctl is true of a file of `etcdctl snapshot save`, and lacksV2 if that file has no v2 half.
-	ofEtcdctl, lacksV2 bool
+	// lacksV2 is true of a file of `etcdctl snapshot save` that has no v2 half.
+	lacksV2 bool
 }
 
 // DefaultBump is more than most clusters write between two backups. It still leaves room for twenty
@@ -216,9 +216,6 @@ func (r *Restore) bumped(s *store.Store, found source) func(file string) error {
 		extract = func(file string) error { return v3db.CreateEmpty(file, m.Index, m.Term) }
 	}
 	by := cmp.Or(r.BumpRevision, r.Bump)
-	if r.BumpByDefault && found.ofEtcdctl {
-		by = r.BumpRevision
-	}
 	if extract == nil || by == 0 {
 		return extract
 	}

@@ -62,6 +62,9 @@ func inspectLocal(con *console.Console, dir *backups.Directory, depth int) (insp
 		fmt.Fprintf(con.Err, "warning: %s has no hash at its end: it is a server's database, or a snapshot "+
 			"that was cut off. Restoring it takes --skip-hash-check\n", dir.DataDir)
 	}
+	if found.V2LeftOut {
+		con.Warn(dir.DataDir + " " + backups.V2LeftOutWarning)
+	}
 	return inspection{found, v2.sorted(), v3.sorted(), v3Keys}, nil
 }
 

@@ -91,6 +91,7 @@ func restore(f *pflag.FlagSet) action {
 }
 
 // status prints the figures of etcdctl 3.5. Its "keys" are all records, old revisions and users too.
+// The keys and the size include a v2 half, but the hash and the revision are those of v3.
 func status(f *pflag.FlagSet) action {
 	return func(file string, out, warnings io.Writer) error {
 		found, err := backup.InspectNamed(file, backup.Visitor{})
@@ -100,6 +101,9 @@ func status(f *pflag.FlagSet) action {
 		d := found.V3
 		if d == nil {
 			return errors.New("this backup has the v2 API alone: see pando inspect " + file)
+		}
+		if hasV2Half := found.Meta.Index > 0; hasV2Half {
+			d.Records, d.Bytes = d.Records+int(found.Keys), found.Bytes
 		}
 		row := []string{fmt.Sprintf("%x", d.Hash), fmt.Sprint(d.Revision), fmt.Sprint(d.Records), humanize.Bytes(uint64(d.Bytes))}
 		var text string
