@@ -158,7 +158,7 @@ func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 		problem, remedy, _ := strings.Cut(err.Error(), ". ")
 		facts.Add(facts.Self().Name, fmt.Sprintf("would not start on %s: %s", dir.DataDir, problem), remedy)
 	}
-	facts.V2Keys = facts.V2Keys || found.Keys > 0
+	facts.V2Keys, facts.V2Auth = facts.V2Keys || found.Keys > 0, facts.V2Auth || found.V2Auth
 	if found.V3 != nil {
 		facts.V3Leases, facts.LeasesUnknown = facts.V3Leases || found.V3.Leases > 0, false
 	}

@@ -41,6 +41,9 @@ func differences(f Facts) []string {
 		"`etcdctl snapshot status` of this version spoils Pando's snapshots: give backup jobs Pando's etcdctl")
 	note(f.V2Keys && slices.Contains([]string{"3.3", "3.4", "3.5"}, compat.Minor(f.ClusterVersion)),
 		"`etcdctl backup` of this version loses writes with prevIndex: give backup jobs Pando's etcdctl")
+	note(etcd3 && (f.V2Keys || f.V2Auth),
+		"`etcdctl snapshot save` also saves v2's keys and users: if v2 has passwords, give backup jobs --user root. "+
+			"Restore those files with Pando's etcdctl")
 	return all
 }
 

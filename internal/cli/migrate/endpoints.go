@@ -62,6 +62,9 @@ func Ask(ctx context.Context, cfg client.Config) (Facts, error) {
 	var root struct{ Node struct{ Nodes []struct{} } }
 	status, _ := a.do(ctx, http.MethodGet, endpoint+"/v2/keys/", &root) // the API may be off
 	f.V2Keys = len(root.Node.Nodes) > 0 || status == http.StatusUnauthorized
+	var auth struct{ Enabled bool }
+	_, _ = a.do(ctx, http.MethodGet, endpoint+"/v2/auth/enable", &auth) // the API may be off
+	f.V2Auth = auth.Enabled
 	ask := v3conn.Identify(cfg)
 	origin, err := ask(ctx, endpoint)
 	if err != nil {

@@ -11,7 +11,10 @@ import (
 
 	"pando/client"
 	"pando/internal/network/endpoint/identity"
+	"pando/test/harness/clitest"
 	"pando/test/harness/must"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 // serveEtcd2 starts a stub of a member of etcd 2.3. All routes have the same response.
@@ -51,4 +54,24 @@ func TestCheckFailsAtOnceWithoutGRPC(t *testing.T) {
 	if ctx.Err() != nil || !strings.Contains(fmt.Sprint(err), "a member's own client URL") {
 		t.Errorf("the error is %v, and that of the context is %v", err, ctx.Err())
 	}
+}
+
+// etcd gives anybody a snapshot in spite of v2's passwords. That job stops even while v2 has no key.
+func TestCheckSaysThatABackupJobNeedsALogin(t *testing.T) {
+	need.Long(t)
+	need.Test(t, need.Program("etcd"))
+	s := server.Start(t, server.Options{Binary: "etcd", Args: []string{"--enable-v2"}})
+	expect := func(want bool, source ...string) {
+		t.Helper()
+		out, _ := server.TryPando(t, append([]string{"migrate", "check"}, source...)...)
+		if strings.Contains(out, "give backup jobs --user root") != want {
+			t.Errorf("with %q, want a note of the login: %t\n%s", source, want, out)
+		}
+	}
+	expect(false, "--endpoints", s.Endpoint)
+	c := clitest.ClientOf(t, s)
+	must.Succeed(t, c.AddUser(t.Context(), "root", "pw"), c.EnableAuth(t.Context()))
+	expect(true, "--endpoints", s.Endpoint)
+	server.Do(t, s.Endpoint, "GET", "/v2/keys/?quorum=true") // the log now shows that the switch is committed
+	expect(true, "--data-dir", s.Dir)
 }

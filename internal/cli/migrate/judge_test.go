@@ -148,6 +148,7 @@ func TestDifferencesDependOnTheVersion(t *testing.T) {
 		"needs a login":   {"3.3.15 3.4.41 3.5.27 3.6.8", "3.4.42 3.5.28 3.7.0"},
 		"snapshot status": {"3.2.26", "2.3.8 3.2.27 3.3.15"},
 		"etcdctl backup":  {"3.3.15 3.5.33", "2.3.8 3.6.0"},
+		"--user root":     {"3.2.27 3.4.23", "2.3.8"},
 	} {
 		for _, version := range strings.Fields(c.with + " " + c.without) {
 			f := Facts{ClusterVersion: version[:3] + ".0", Members: []Member{{Version: version}}, V2Keys: true, V3Auth: true}

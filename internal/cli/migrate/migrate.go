@@ -23,7 +23,7 @@ type Facts struct {
 	V3Auth  bool
 	// V3Keys and V3Leases matter only for etcd 3.2 and 3.3. A running 3.2 cannot list its leases.
 	V3Keys, V3Leases, LeasesUnknown bool
-	V2Keys                          bool
+	V2Keys, V2Auth                  bool
 	// Config is etcd's configuration as Pando reads it, nil if none was given or it is refused.
 	Config *config.Config
 	// Verdict has the obstacles that would keep Pando from serving in any kind of move.
