@@ -35,12 +35,12 @@ func mayCall(passwords, login, method string) bool {
 	switch {
 	case passwords == "neither", strings.HasPrefix(login, "root"), is(`Health/|MemberList|Status|Authenticate`):
 		return true
-	case is(`Auth/|Cluster/|MoveLeader|Downgrade`):
+	case is(`Auth/|Cluster/|MoveLeader|Downgrade|Snapshot`):
 		return false
 	case passwords == "v2":
 		return true
 	}
-	return login != stranger && !is(`Compact|Defragment|Hash|Snapshot`)
+	return login != stranger && !is(`Compact|Defragment|Hash`)
 }
 
 // requestFor returns a request that changes nothing which later ones depend on.
