@@ -48,9 +48,16 @@ func (d Directory) RefuseHalfRestored() error {
 	if !d.neverHadLeader() || !hasAppendix(datadir.InMember(d.DataDir, datadir.Snap, datadir.Database)) {
 		return nil
 	}
-	return errors.New("etcd's tools have restored the data from a snapshot that has v2 keys or users too, and have left those out. " +
-		"Restore the snapshot into an empty directory with `pando restore FILE --data-dir DIR`")
+	return &Refusal{
+		Problem: "etcd's tools have restored the data from a snapshot that has v2 keys or users too, and have left those out",
+		Remedy:  "Restore the snapshot into an empty directory with `pando restore FILE --data-dir DIR`",
+	}
 }
+
+// Refusal says why a directory cannot be used, and what to do about it.
+type Refusal struct{ Problem, Remedy string }
+
+func (r *Refusal) Error() string { return r.Problem + ". " + r.Remedy }
 
 // neverHadLeader reports whether the log can be read, and has committed only what a restore writes, in term 1.
 func (d Directory) neverHadLeader() bool {

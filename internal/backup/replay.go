@@ -80,7 +80,7 @@ func (r *replay) restored(snapshot, last uint64) (err error) {
 // explain returns an error of the machine in a user's words.
 func (r *replay) explain(err error) error {
 	if errors.Is(err, raft.ErrStopped) {
-		return fmt.Errorf("%s has no room for a working copy of the v3 database", r.scratch)
+		return fmt.Errorf("%s has %w of the v3 database", r.scratch, ErrNoScratch)
 	}
 	return err
 }

@@ -1,10 +1,14 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 )
+
+// ErrNoScratch says that temporary space is lacking, which says nothing about the data.
+var ErrNoScratch = errors.New("no room for a working copy")
 
 // WithScratch gives use a private temporary directory, which it may remove and make again.
 // Where the system has no place for one, as in the container image, it is made in fallback or in memory.
@@ -16,7 +20,7 @@ func WithScratch(fallback string, use func(dir string) error) (err error) {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("no place for a working copy (set TMPDIR): %w", err)
+		return fmt.Errorf("%w (set TMPDIR): %w", ErrNoScratch, err)
 	}
 	defer os.RemoveAll(private)
 	dir := filepath.Join(private, "copy")

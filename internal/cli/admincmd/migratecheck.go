@@ -154,9 +154,8 @@ func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 		facts.Add(facts.Self().Name, fmt.Sprintf("would not start on %s: %v", dir.DataDir, err), remedy)
 		return
 	}
-	if err := dir.RefuseHalfRestored(); err != nil {
-		problem, remedy, _ := strings.Cut(err.Error(), ". ")
-		facts.Add(facts.Self().Name, fmt.Sprintf("would not start on %s: %s", dir.DataDir, problem), remedy)
+	if refusal, ok := errors.AsType[*backups.Refusal](dir.RefuseHalfRestored()); ok {
+		facts.Add(facts.Self().Name, fmt.Sprintf("would not start on %s: %s", dir.DataDir, refusal.Problem), refusal.Remedy)
 	}
 	facts.V2Keys, facts.V2Auth = facts.V2Keys || found.Keys > 0, facts.V2Auth || found.V2Auth
 	if found.V3 != nil {
@@ -174,10 +173,9 @@ func readDirectory(facts *migrate.Facts, dir *backups.Directory) {
 	}
 }
 
-// lacksRoom reports whether Inspect has failed for want of temporary space, which says nothing about the
-// member. Package backup reports some of those failures only in words.
+// lacksRoom reports whether Inspect has failed for want of temporary space, which says nothing about the member.
 func lacksRoom(err error) bool {
-	return fsys.NoRoom(err) || strings.Contains(err.Error(), " for a working copy")
+	return fsys.NoRoom(err) || errors.Is(err, backups.ErrNoScratch)
 }
 
 func printReport(con *console.Console, r migrate.Report) {
