@@ -67,6 +67,8 @@ func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
 		Protocols:                    protocols,
 		ErrorLog:                     stdlog.New(errorLog{cmp.Or(log, zap.NewNop())}, "", 0),
 		HTTP2: &http.HTTP2Config{
+			// A client that does not read holds about 13 KB for each refused request, outside the
+			// budget. Only the number of streams bounds that memory.
 			MaxConcurrentStreams: l.Streams, WriteByteTimeout: httpconn.MaxSavedTimeouts * httpconn.PaceTimeout,
 			MaxReadFrameSize: 16 << 10, // a proxy keeps a buffer of this size for each open gRPC stream
 			// No budget counts what has arrived and is not read yet.

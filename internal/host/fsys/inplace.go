@@ -14,6 +14,7 @@ const (
 )
 
 // InPlace is File.InPlace. btrfs can do without copies for a file that was marked while it was empty.
+// The mark also turns btrfs's checksums off for that file. The log has checksums of its own.
 func (f osFile) InPlace() bool {
 	inPlace := true
 	err := f.control("ioctl", func(fd int) error {

@@ -13,6 +13,9 @@
 //   - that no file moves before step 2 is committed, and that only an earlier member.damaged is removed;
 //   - that empty members found a cluster only if all of them are empty.
 //
+// Quarantined members still vote, so one healthy voter is enough to repair all of them. They send no
+// snapshots, so that voter must lag by no more than the 5,000 entries that they keep in memory.
+//
 // # Files
 //
 //	rules/        whether a repair may begin
