@@ -69,7 +69,7 @@ func beginQuietLife(t *testing.T, other string, args ...string) *quietLife {
 	for _, m := range l.pandos {
 		l.restartAs(m, cluster.At(t, ""), shortHistory)
 	}
-	l.index = l.peer.MustPut("/end", "").Index
+	l.index = l.put("/end").Index
 	return l
 }
 
@@ -94,6 +94,15 @@ func (l *quietLife) live(steps ...func()) {
 	if l.waited == 0 {
 		l.t.Error("the rule was never used")
 	}
+}
+
+// put retries, because a busy machine may cause an election at any time.
+func (l *quietLife) put(key string) (a *keys.Answer) {
+	l.Await("a write to "+key, cluster.Patience, func() (err error) {
+		a, err = l.peer.Put(key, "")
+		return err
+	})
+	return a
 }
 
 func (l *quietLife) key() (key string) {
@@ -122,7 +131,7 @@ func (l *quietLife) write() {
 		must.Succeed(l.t, err)
 	}
 	for range 2 * shortEvents {
-		l.peer.MustPut("/_busy", "")
+		l.put("/_busy")
 	}
 }
 
@@ -140,8 +149,15 @@ func (l *quietLife) catchUp() {
 	late := l.pandos[1]
 	late.Stop()
 	l.AwaitLeader(l.Without(late)...)
+	missed := l.put("/end").RaftIndex + 1
 	for range 3 {
 		l.write()
+	}
+	for _, m := range l.Without(late) {
+		server.Until(l.t, "a snapshot at "+m.Name, func() bool {
+			l.put("/_busy")
+			return lastSnapshot(m) >= missed
+		})
 	}
 	l.learn()
 	for _, m := range l.Without(late) {
@@ -151,6 +167,15 @@ func (l *quietLife) catchUp() {
 	l.AwaitLeader(l.Without(late)...)
 	late.Start()
 	late.AwaitLog("installed a snapshot")
+}
+
+// lastSnapshot returns the log index of a member's newest snapshot, or 0.
+func lastSnapshot(m *cluster.Member) (index uint64) {
+	files, _ := filepath.Glob(filepath.Join(m.Dir, "member", "snap", "*.snap"))
+	if len(files) > 0 {
+		_, _ = fmt.Sscanf(filepath.Base(slices.Max(files)), "%x-%x", new(uint64), &index)
+	}
+	return index
 }
 
 // downgrade lets the other program read a Pando's snapshots and write its own, and upgrades the member again.
@@ -168,13 +193,13 @@ func (l *quietLife) restore() {
 	l.learn()
 	l.restored = l.index + 1
 	l.Restore(file)
-	l.events, l.index = nil, l.peer.MustPut("/end", "").Index
+	l.events, l.index = nil, l.put("/end").Index
 	l.asked = append(l.asked, l.restored)
 }
 
 // learn brings the model up to date by plain watches at the peer.
 func (l *quietLife) learn() {
-	for end := l.peer.MustPut("/end", "").Index; l.index < end; {
+	for end := l.put("/end").Index; l.index < end; {
 		next := keys.Path("/", "wait", "true", "recursive", "true", "waitIndex", fmt.Sprint(l.index+1))
 		a, err := l.peer.Do(cluster.Patience, "GET", next, nil)
 		if err != nil || !a.OK() {
