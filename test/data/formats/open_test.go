@@ -3,7 +3,6 @@ package formats
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"math"
 	"net/http"
@@ -33,17 +32,13 @@ func TestEveryFormatOpensWhole(t *testing.T) {
 
 // opensWhole opens each part of an unpacked archive. An early release has fewer parts.
 func opensWhole(t *testing.T, dir string) {
-	var want shown
-	must.Succeed(t, json.Unmarshal(must.Read(t, filepath.Join(dir, shownFile)), &want))
-	if want.V3 != nil {
-		want.V3.EvenSpaces()
-	}
+	want := loadShown(t, dir)
 	if len(want.Recent) > 0 {
 		t.Run("recent", func(t *testing.T) { remembersTheLastHour(t, filepath.Join(dir, plainDir), want) })
 	}
 	for part, check := range map[string]func(*testing.T, string, shown){
 		plainDir: startsOnDirectory, managedDir: keepsItsCA, backupFile: restoresFile, bucketDir: restoresBucket,
-		guardedDir: staysGuarded,
+		guardedDir: staysGuarded, lateDir: rebuildsItsHistory, etcdctlFile: restoresFile,
 	} {
 		path := filepath.Join(dir, part)
 		if _, err := os.Stat(path); err == nil {
@@ -60,6 +55,7 @@ func startsOnDirectory(t *testing.T, dir string, want shown) {
 	}
 	expectResponses(t, s, want.Local)
 	expectData(t, s, want, got)
+	turnPasswordsOn(t, s, want.V3 != nil)
 }
 
 // remembersTheLastHour starts on a copy of the directory, with the clock of the recording.
@@ -75,6 +71,7 @@ func restoresFile(t *testing.T, file string, want shown) {
 	need.Long(t)
 	s := restore(t, file, "--bump-index=0")
 	expectData(t, s, want, content.Read(t, s.Endpoint, 0))
+	turnPasswordsOn(t, s, true)
 }
 
 func restoresBucket(t *testing.T, bucket string, want shown) {
@@ -87,6 +84,7 @@ func restoresBucket(t *testing.T, bucket string, want shown) {
 	}
 	want.V3 = nil
 	expectData(t, s, want, content.Read(t, s.Endpoint, 0))
+	turnPasswordsOn(t, s, true)
 }
 
 func restore(t *testing.T, args ...string) *server.Server {
@@ -95,7 +93,7 @@ func restore(t *testing.T, args ...string) *server.Server {
 	return server.Start(t, server.Options{Dir: dir})
 }
 
-// expectData compares everything that a backup holds too. It ends by turning passwords on.
+// expectData compares everything that a backup holds too.
 func expectData(t *testing.T, s *server.Server, want shown, got content.State) {
 	if !slices.Equal(got.Nodes, want.V2.Nodes) {
 		t.Errorf("the v2 keys are\n%s\nwant\n%s", strings.Join(got.Nodes, "\n"), strings.Join(want.V2.Nodes, "\n"))
@@ -105,6 +103,12 @@ func expectData(t *testing.T, s *server.Server, want shown, got content.State) {
 		if difference := want.V3.Differs(content.ReadV3(t, s.Endpoint, 2)); difference != "" {
 			t.Errorf("the v3 data differs: %s", difference)
 		}
+	}
+}
+
+// turnPasswordsOn also checks that root's stored passwords work.
+func turnPasswordsOn(t *testing.T, s *server.Server, hasV3 bool) {
+	if hasV3 {
 		must.Return(t)(content.Connect(t, s.Endpoint).AuthEnable(t.Context()))
 		server.Send(t, http.MethodPost, s.Endpoint+"/v3/auth/authenticate", `{"name":"root","password":"secret"}`)
 	}

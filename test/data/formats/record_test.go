@@ -1,7 +1,6 @@
 package formats
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -42,13 +41,7 @@ func (r release) position() int {
 // TestRecord lets today's program write an archive and open it again, so the recording stays in
 // order for the next format. With -record, a release writes the archive, which joins the fixtures.
 func TestRecord(t *testing.T) {
-	need.Long(t)
-	r, binary := release(server.Releases[len(server.Releases)-1].Version), server.Build(t)
-	if *toRecord != "" {
-		r, binary = release(*toRecord), server.Release(t, *toRecord)
-	}
-	dir := filepath.Join(t.TempDir(), "pando")
-	must.Succeed(t, os.Mkdir(dir, 0o700))
+	r, binary, dir := beginRecording(t)
 	recordPlain(t, r, binary, dir)
 	if r.atLeast("1.1.0") {
 		recordManaged(t, r, binary, dir)
@@ -56,12 +49,30 @@ func TestRecord(t *testing.T) {
 	if r.atLeast("1.13.0") {
 		recordGuarded(t, binary, dir)
 	}
-	if *toRecord != "" {
-		archive := filepath.Join("../../harness/fixtures", fixtures.OfPando(*toRecord))
-		must.Run(t, "tar", "--create", "--gzip", "--sparse", "--exclude=*.tmp",
-			"--file", archive, "--directory", filepath.Dir(dir), filepath.Base(dir))
+	if r.atLeast("1.14.0") {
+		recordLate(t, binary, filepath.Join(dir, lateDir))
 	}
+	archive(t, dir, fixtures.OfPando(string(r)))
 	opensWhole(t, dir)
+}
+
+// beginRecording returns the program that writes, and an empty directory for its data.
+func beginRecording(t *testing.T) (r release, binary, dir string) {
+	need.Long(t)
+	dir = filepath.Join(t.TempDir(), "pando")
+	must.Succeed(t, os.Mkdir(dir, 0o700))
+	if *toRecord != "" {
+		return release(*toRecord), server.Release(t, *toRecord), dir
+	}
+	return release(server.LastVersion()), server.Build(t), dir
+}
+
+// archive adds dir to the fixtures, if a release has written it.
+func archive(t *testing.T, dir, name string) {
+	if *toRecord != "" {
+		must.Run(t, "tar", "--create", "--gzip", "--sparse", "--exclude=*.tmp",
+			"--file", filepath.Join("../../harness/fixtures", name), "--directory", filepath.Dir(dir), filepath.Base(dir))
+	}
 }
 
 // recordPlain fills a server with etcd's flags, and kills it, so that a log follows the snapshot.
@@ -78,15 +89,9 @@ func recordPlain(t *testing.T, r release, binary, dir string) {
 		o.Args = append(o.Args, "--site=fra")
 	}
 	s := server.Start(t, o)
-	addUsers(t, r, s)
-	if r.atLeast("1.0.0") {
-		server.Send(t, http.MethodPut, s.Endpoint+"/v2/shares/shared", "")
-	}
+	prepare(t, r, s)
 	write(t, r, s, "in the snapshot", 60)
-	server.Until(t, "a snapshot", func() bool {
-		files, _ := filepath.Glob(filepath.Join(s.Dir, "member/snap/*.snap"))
-		return len(files) > 0
-	})
+	awaitSnapshot(t, s.Dir)
 	must.Succeed(t, s.Stop())
 
 	o.Args = append(o.Args, "--snapshot-count=10000")
@@ -102,13 +107,15 @@ func recordPlain(t *testing.T, r release, binary, dir string) {
 	if r.atLeast("1.3.0") {
 		awaitUpload(t, s)
 	}
-	text, err := json.MarshalIndent(show(t, r, s, last), "", " ")
-	must.Succeed(t, err, os.WriteFile(filepath.Join(dir, shownFile), text, 0o600))
+	if r.atLeast("1.14.0") {
+		server.RealEtcdctl(t, "3", "--endpoints", s.Endpoint, "snapshot", "save", filepath.Join(dir, etcdctlFile))
+	}
+	showAll(t, r, s, last).save(t, dir)
 	s.Kill()
 }
 
-// addUsers gives both APIs a root and a restricted user. The passwords stay off.
-func addUsers(t *testing.T, r release, s *server.Server) {
+// prepare gives both APIs a root and a restricted user, and shares a directory. The passwords stay off.
+func prepare(t *testing.T, r release, s *server.Server) {
 	for _, request := range [][2]string{
 		{"users/root", `{"user":"root","password":"secret"}`},
 		{"roles/app", `{"role":"app","permissions":{"kv":{"read":["/app/*"],"write":["/app/k1"]}}}`},
@@ -123,6 +130,7 @@ func addUsers(t *testing.T, r release, s *server.Server) {
 	must.Return(t)(c.UserAdd(t.Context(), "root", "secret"))
 	must.Return(t)(c.RoleAdd(t.Context(), "root"))
 	must.Return(t)(c.UserGrantRole(t.Context(), "root", "root"))
+	server.Send(t, http.MethodPut, s.Endpoint+"/v2/shares/shared", "")
 }
 
 // write makes n plain writes and one write of each other kind, and returns the last v2 index.
@@ -160,7 +168,7 @@ func awaitUpload(t *testing.T, s *server.Server) {
 	})
 }
 
-// show asks a release for everything that it has stored.
+// show asks a release for the data that all members have.
 func show(t *testing.T, r release, s *server.Server, last uint64) shown {
 	all := shown{V2: content.Read(t, s.Endpoint, last), Time: time.Now(),
 		Routes: map[string]any{}, Local: map[string]any{}, Recent: map[string]any{}}
@@ -172,6 +180,12 @@ func show(t *testing.T, r release, s *server.Server, last uint64) shown {
 	for _, path := range routes {
 		all.Routes[path] = responseOf(t, s, path)
 	}
+	return all
+}
+
+// showAll also asks for what only this member has stored.
+func showAll(t *testing.T, r release, s *server.Server, last uint64) shown {
+	all := show(t, r, s, last)
 	if r.atLeast("1.1.0") {
 		const history = "/v2/history?key=/app&recursive=true"
 		all.Local[history] = responseOf(t, s, history)

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"testing"
@@ -16,14 +18,16 @@ import (
 
 // The paths in a release's archive.
 const (
-	plainDir   = "data"    // a killed server's directory, with a snapshot and a later log
-	managedDir = "managed" // the directory of a server with --init
-	holderDir  = "holder"  // the certificate that the server with --init has issued to "app"
-	guardedDir = "guarded" // the directories "member" and "proxy" of a cluster with only CA files
-	backupFile = "backup.snap"
-	bucketDir  = "bucket"
-	bucketKey  = "backup.key"
-	shownFile  = "shown.json"
+	plainDir    = "data"    // a killed server's directory, with a snapshot and a later log
+	managedDir  = "managed" // the directory of a server with --init
+	holderDir   = "holder"  // the certificate that the server with --init has issued to "app"
+	guardedDir  = "guarded" // the directories "member" and "proxy" of a cluster with only CA files
+	lateDir     = "late"    // a directory whose snapshot was written late, without most events
+	backupFile  = "backup.snap"
+	etcdctlFile = "etcdctl.db" // a file of `etcdctl snapshot save`, with both APIs
+	bucketDir   = "bucket"
+	bucketKey   = "backup.key"
+	shownFile   = "shown.json"
 )
 
 // login is root's name and password, in both APIs.
@@ -40,6 +44,19 @@ type shown struct {
 	// Recent has the responses about files whose content a server drops as time passes.
 	Recent map[string]any
 	Time   time.Time
+}
+
+func (s shown) save(t *testing.T, dir string) {
+	text, err := json.MarshalIndent(s, "", " ")
+	must.Succeed(t, err, os.WriteFile(filepath.Join(dir, shownFile), text, 0o600))
+}
+
+func loadShown(t *testing.T, dir string) (s shown) {
+	must.Succeed(t, json.Unmarshal(must.Read(t, filepath.Join(dir, shownFile)), &s))
+	if s.V3 != nil {
+		s.V3.EvenSpaces()
+	}
+	return s
 }
 
 // responseOf returns the JSON with which a server responds to root's GET.
