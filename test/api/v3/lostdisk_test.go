@@ -28,7 +28,8 @@ func TestServerDoesNotStartEmptyBesideItsBackups(t *testing.T) {
 
 	t.Run("a restore starts", func(t *testing.T) {
 		server.Pando(t, "restore", newest, "--data-dir", blank.Dir)
-		server.AwaitAnswer(t, server.Start(t, blank).Endpoint+"/v2/keys/k", 200, "kept")
+		restored := server.Start(t, server.Options{Dir: blank.Dir}) // a new backup would replace the newest
+		server.AwaitAnswer(t, restored.Endpoint+"/v2/keys/k", 200, "kept")
 	})
 	t.Run("another server starts", func(t *testing.T) {
 		server.Start(t, server.Options{Name: "other", Args: args}).Said(t, "is a backup of an earlier one")
