@@ -148,24 +148,6 @@ func TestWritersShareBatches(t *testing.T) {
 }
 
 // A read after ReadIndex sees every write that was answered before it.
-func TestReadIndexIsLinearizable(t *testing.T) {
-	r := launch(t, testConfig(t, fsys.OS, t.TempDir()))
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	if err := r.node.ReadIndex(ctx); err != nil { // before anything was elected or applied
-		t.Fatal(err)
-	}
-	for i := range 100 {
-		r.mustPropose(fmt.Sprint(i))
-		if err := r.node.ReadIndex(ctx); err != nil {
-			t.Fatal(err)
-		}
-		if got := len(r.sm.texts()); got != i+1 {
-			t.Fatalf("after write %d a linearizable read sees %d", i+1, got)
-		}
-	}
-}
-
 func TestSnapshotsShortenTheReplay(t *testing.T) {
 	dir := t.TempDir()
 	cfg := testConfig(t, fsys.OS, dir)

@@ -14,7 +14,9 @@ import (
 	"pando/httpapi"
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
+	"pando/internal/security/budget"
 	"pando/store"
+	"pando/test/harness/server"
 )
 
 const formType = "application/x-www-form-urlencoded"
@@ -26,7 +28,8 @@ type Rig struct {
 	Users   *auth.Service // set by NewRig
 }
 
-// NewRig returns a client port over a new Member. By default, its clock stands still.
+// NewRig returns a client port over a new Member. By default, its clock stands still. The test fails
+// unless every request has given back its part of the budget when the connections have closed.
 func NewRig(t testing.TB, o httpapi.Options) *Rig {
 	if o.Now == nil {
 		o.Now = Now
@@ -36,6 +39,17 @@ func NewRig(t testing.TB, o httpapi.Options) *Rig {
 		o.Auth = auth.NewService(s, zap.NewNop())
 		o.Auth.Cheapen()
 	}
+	if o.Budget == nil {
+		o.Budget = budget.New(budget.Options{Watchers: o.Limits.Watchers})
+	}
+	t.Cleanup(func() {
+		server.Eventually(t, "an empty budget", func() error {
+			if used := o.Budget.Usage().Used; used != (budget.Amounts{}) {
+				return fmt.Errorf("requests have kept %+v", used)
+			}
+			return nil
+		})
+	})
 	return &Rig{Member: s, Handler: httpapi.New(s, o), Users: o.Auth}
 }
 

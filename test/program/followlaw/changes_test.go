@@ -42,6 +42,9 @@ func (h *history) change() {
 	for range changesAtATime {
 		r := h.random
 		d := draw{r.IntN(12), dir + pick(r, names), dir + pick(r, names), pick(r, values), pick(r, ttls)}
+		if r.IntN(2) == 0 { // changes that return to an earlier state
+			d.key, d.value = dir+pick(r, names[:2]), pick(r, values[:2])
+		}
 		v3, change := h.v3 != (h.shared && r.IntN(2) == 0), h.changeV2
 		if v3 {
 			change = h.changeV3
