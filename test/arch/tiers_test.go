@@ -52,10 +52,9 @@ func (f testFunc) isLong() bool {
 	return tagged || calls(f.Body, "need", "Long")
 }
 
-// runsInCI reports whether `make test`, the race detector or one of CI's suites runs the test. A test
-// that names a release does not count, because CI builds only two releases.
+// runsInCI reports whether `make test-short`, the race detector or one of CI's suites runs the test.
 func (f testFunc) runsInCI(suites []string) bool {
-	if calls(f.Body, "need", "Full", "Etcd238", "Etcd35", "OldEtcd") || calls(f.Body, "server", "Release") {
+	if calls(f.Body, "need", "Full", "Etcd238", "Etcd35", "OldEtcd") {
 		return false
 	}
 	raced := !strings.HasPrefix(f.file.dir, "test/") && !calls(f.Body, "need", "NoRaceDetector")

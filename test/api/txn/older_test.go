@@ -100,5 +100,5 @@ func TestOlderMemberGetsASnapshot(t *testing.T) {
 }
 
 func TestRefusedSwapWithoutTransactions(t *testing.T) {
-	inBothAPIs(t, server.Release(t, "1.1.0"), swapKeysAndDirectories)
+	inBothAPIs(t, server.Release(t, "1.0.0"), swapKeysAndDirectories)
 }

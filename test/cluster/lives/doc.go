@@ -10,8 +10,8 @@
 //
 // The steps include faults, backups, going back to etcd, and cloned and emptied disks. Other steps
 // change shares, passwords, members, addresses and host names. Clusters of the last release are upgraded
-// under load, one member at a time, and downgraded again. Clusters of each release are upgraded with all
-// members stopped.
+// under load, one member at a time, and downgraded again. Clusters of the first and the last release are
+// upgraded with all members stopped.
 //
 // After some steps the cluster has to recover without any command from an operator. One such step
 // imitates a power cut: it kills all members, and restarts them before DHCP has given them their
@@ -66,6 +66,6 @@
 //	machines_test.go lives whose addresses, host names and disks change
 //	repairs_test.go  lives with --repair, whose files get damaged
 //	harmless_test.go lives with events that only look like disasters
-//	upgrade_test.go  upgrades from each release, and the way back
+//	upgrade_test.go  upgrades from earlier releases, and the way back
 //	steps_*_test.go  the steps: data, passwords, members, faults, programs, hosts, disks, mounts
 package lives

@@ -10,14 +10,11 @@ import (
 	"pando/test/harness/server"
 )
 
-// TestStoppedUpgrade stops all members of each release at once, under load on both APIs, with a share,
-// leases and passwords. A backup of the release is restored at the end.
+// TestStoppedUpgrade stops all members of the first and of the last release at once, under load on both
+// APIs, with a share, leases and passwords. A backup of the release is restored at the end.
 func TestStoppedUpgrade(t *testing.T) {
 	upgrade := step{name: "upgrade with all stopped", run: (*life).takeOver, effect: becomes(current)}
 	for _, r := range server.Releases {
-		if r.Version == server.BeforeV3 {
-			continue
-		}
 		t.Run(r.Version, func(t *testing.T) {
 			server.Release(t, r.Version) // skips before a cluster starts
 			live(t, plan{

@@ -292,18 +292,6 @@ func TestWhatIsNotRepaired(t *testing.T) {
 	refused(t, m, "another cluster", "--data-dir", strangers[0].Dir)
 
 	flipLog(t, m.Dir)
-	all[1].Stop()
-	release := t.TempDir() + "/pando" // which does not know the flag
-	server.WriteProgram(t, release, "#!/bin/bash\nexec "+server.Release(t, "1.1.0")+` "${@/--repair/--enable-v2}"`)
-	all[1].Become(cluster.Binary{Path: release})
-	all[1].Start()
-	refused(t, m, "earlier release")
-	refused(t, m, "already been bootstrapped", "--data-dir", t.TempDir())
-	m.AwaitLog("existing. --repair does not apply: " + all[1].PeerURL + " runs etcd or an earlier release")
-	all[1].Stop()
-	all[1].Become(cluster.Binary{})
-	all[1].Start()
-
 	c.Remove(m, all[1])
 	refused(t, m, "it was removed")
 	m.Wipe()

@@ -43,8 +43,8 @@ var origins = []origin{
 		need.Test(t, need.Program("etcd"))
 		return harness.Options{Binary: "etcd", Args: []string{"--enable-v2"}}
 	}},
-	{name: "1.1.0", program: func(t testing.TB) harness.Options { // the last release without a founding mark
-		return harness.Options{Binary: harness.Release(t, "1.1.0")}
+	{name: "1.0.0", program: func(t testing.TB) harness.Options { // a release without a founding mark
+		return harness.Options{Binary: harness.Release(t, "1.0.0")}
 	}},
 }
 

@@ -47,21 +47,21 @@ func startCluster(t *testing.T, binary, dir string) (members []*server.Server) {
 // member has missed the last writes, and the start of the passwords.
 func TestRecordCluster(t *testing.T) {
 	need.Test(t, netns.Own())
-	r, binary, dir := beginRecording(t)
+	binary, dir := beginRecording(t)
 	members := startCluster(t, binary, dir)
 	s := members[0]
-	prepare(t, r, s)
-	write(t, r, s, "on all members", 60)
+	prepare(t, s)
+	write(t, s, "on all members", 60)
 	must.Succeed(t, members[2].Stop())
 	server.Eventually(t, "a write without the third member", func() error {
 		_, err := server.FetchOK(http.DefaultClient, http.MethodPut, s.Endpoint+"/v2/keys/majority", "")
 		return err
 	})
-	show(t, r, s, write(t, r, s, "on two members", 10)).save(t, dir)
-	turnPasswordsOn(t, s, r.atLeast("1.0.0"))
+	show(t, s, write(t, s, "on two members", 10)).save(t, dir)
+	turnPasswordsOn(t, s, true)
 	members[0].Kill()
 	members[1].Kill()
-	archive(t, dir, fixtures.OfCluster(string(r)))
+	archive(t, dir, fixtures.OfCluster(server.LastVersion()))
 	clusterContinues(t, dir)
 }
 

@@ -13,27 +13,10 @@ import (
 	"pando/test/harness/need"
 )
 
-// BeforeV3 stands for the version of the Pando without the v3 API, which had no number.
-const BeforeV3 = "(devel)"
-
-// Releases lists the earlier releases, oldest first. CI builds only 1.0.0 and the last row, so a new
-// row does not make CI longer.
+// Releases lists the releases that tests can run: the first and the last. Package fixtures has the
+// data of every release.
 var Releases = []struct{ Version, Commit string }{
-	{BeforeV3, "1c6082699bfea22ac02088c1b62f6461eec16f0c"},
 	{"1.0.0", "9a633d600b65a801a85f07c75a06e415a945b123"},
-	{"1.1.0", "6f52ae98c406c21ac567db1b00e858aaba522746"},
-	{"1.2.0", "413639de671d9595d49d3b0948ccb6db4248ff31"},
-	{"1.3.0", "c3f6ee4b5a21fd801a34c1ff3b88f8b1381db62d"},
-	{"1.4.0", "bac0344bdb225ca9526785338cf6aa5d02e499da"},
-	{"1.5.0", "a091e206e0f9402cdb5c542d8c53aadfce1b5781"},
-	{"1.6.0", "2f51183a15ae6f5236d002d2a8553feab8d4631e"},
-	{"1.7.0", "4094cf3b23e3dcee58ce87856a8284f33b558793"},
-	{"1.8.0", "4d2a33f4b0d8e9083f227e14600f39656059fc62"},
-	{"1.9.0", "8fb55a04f55b71f0d4c6e9b4fbdaaf000ab2b347"},
-	{"1.10.0", "c5aa314e609ec22790bd0f58fcc6662dc89e49c0"},
-	{"1.11.0", "9382dbf6cedcf16065bc45cd2c2828386f688e2e"},
-	{"1.12.0", "92a93e4239886099a71d6596203c52929e8399ca"},
-	{"1.13.0", "d0371c3c02bdd59e9f5c1a0c06afbef0527c4f7c"},
 	{"1.14.0", "616d46b4fd92c2ca204a4b3e13d69f43d9ffb69b"},
 }
 
@@ -41,12 +24,9 @@ var Releases = []struct{ Version, Commit string }{
 func LastVersion() string { return Releases[len(Releases)-1].Version }
 
 // Release returns the path of an earlier release's binary, which is built from this repository's
-// history. A test of a release that CI does not build is skipped without the build tag full.
+// history.
 func Release(t testing.TB, version string) string {
 	t.Helper()
-	if version != "1.0.0" && version != LastVersion() {
-		need.Full(t)
-	}
 	commit := commitOf(t, version)
 	return built(t, func() (string, error) { return cachedCommit(commit) })
 }

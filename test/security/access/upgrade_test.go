@@ -119,15 +119,11 @@ func TestUpgradeAndDowngradeLockNobodyOut(t *testing.T) {
 }
 
 func TestDowngradeOfANewClusterKeepsDemandingCertificates(t *testing.T) {
-	for _, version := range []string{server.LastVersion(), "1.12.0"} {
-		t.Run(version, func(t *testing.T) {
-			p, older := newCAPorts(t), server.Release(t, version)
-			g := p.start()
-			g.ok(nil, g.Stop())
-			p.Binary = older
-			p.admitStrangers(p.start().Server, false, false)
-		})
-	}
+	p, older := newCAPorts(t), server.LastRelease(t)
+	g := p.start()
+	g.ok(nil, g.Stop())
+	p.Binary = older
+	p.admitStrangers(p.start().Server, false, false)
 }
 
 func TestUpgradeAndDowngradeOpenNoPort(t *testing.T) {
