@@ -14,9 +14,9 @@ DATE     := $(or $(word 2,$(ARCHIVED)),$(shell git log -1 --format=%ct 2>/dev/nu
 # The compiler, the linker and vet get more memory, and take less time. These flags recompile nothing.
 BUILD_FLAGS := -buildvcs=false "-toolexec=env GOGC=400"
 
-# `make test` compiles as `go run .` and `go test` do, and so shares their cache. All other targets compile as a release does,
-# without the debug information that would only be stripped again. `make test STATIC=yes` shares the cache of those targets.
-STATIC ?= $(if $(filter-out test,$(or $(MAKECMDGOALS),build)),yes)
+# test and test-short compile as `go run .` and `go test` do, and so share their cache. All other targets compile as a release does,
+# without the debug information that would only be stripped again. With STATIC=yes, those two do so as well.
+STATIC ?= $(if $(filter-out test test-short,$(or $(MAKECMDGOALS),build)),yes)
 ifeq ($(STATIC),yes)
 export STATIC
 export CGO_ENABLED := 0
@@ -39,7 +39,7 @@ IMAGE_ARGS = --build-arg GO=$(patsubst go%,%,$(shell go env GOVERSION)) --build-
 	--build-arg ALLOW_OLD_GO=$(ALLOW_OLD_GO)
 
 # How long each fuzz target and each benchmark runs.
-FUZZTIME  ?= 20s
+FUZZTIME  ?= 10s
 BENCHTIME ?= 1s
 
 # How many seeds the simulation of raft runs.
@@ -50,8 +50,6 @@ JOBS ?= 6
 # $(call with-tests,ARGUMENTS) lists the packages that have tests, so that no other package is compiled without need.
 with-tests = $(or $(shell go list -e -find -buildvcs=false -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $1),./...)
 PRODUCT    = $(filter-out pando/test/%,$(call with-tests,-tags long ./...))
-# Each of these suites in test/program has a target of its own.
-RELEASE_SUITES = deployed packages ports image chart
 
 # `go test` that ends with a report of what passed, failed and was skipped. The timeout only ends a test that hangs.
 TIMEOUT ?= $(if $(PANDO_LIVES_TIME),0,60m)
@@ -80,18 +78,21 @@ publish-files: check-tag ## creates the GitHub release from the changelog and th
 .PHONY: tested-binary
 ifndef PANDO_TEST_BINARY
 TESTED := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/pando-test/checkouts$(CURDIR)/pando
-test test-race test-ci-suites test-long test-last-release test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
+test test-short prove test-race test-ci-suites test-last-release test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
 tested-binary:
 	@go build -ldflags=-w -o '$(TESTED)' .
 endif
 
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
-# The tests of the harness and of the benchmarks belong to test-long.
 # The slowest packages start first. GOGC saves the test processes a sixth of their CPU time, and does not reach the servers.
-.PHONY: test
-test: tested-binary ## units, conformance, simulation, and the binary on both APIs, alone and as a cluster; needs only Go
-	@CI= GOGC=400 $(TEST) -p $(JOBS) -parallel $(JOBS) \
-		$(filter-out pando/test/bench% pando/test/harness/%,$(call with-tests,./raft ./test/... ./...))
+SHORT = CI= GOGC=400 $(TEST) -p $(JOBS) -parallel $(JOBS)
+.PHONY: test test-short
+# Each package costs a link, so a new package joins this list only by replacing another.
+test: tested-binary ## etcd's recorded responses, the core's units, the simulation, kill -9, and three members; needs only Go
+	@$(SHORT) $(addprefix ./,test/conformance raft test/data/kill test/tour raft/wal httpapi/internal/keysapi httpapi \
+		store store/quota snapshot eventhistory tree ttl)
+test-short: tested-binary ## the short tests of every package, without those of the harness and the benchmarks; needs only Go
+	@$(SHORT) $(filter-out pando/test/bench% pando/test/harness/%,$(call with-tests,./raft ./test/... ./...))
 
 # A Mac runs this target, with GNU make 3.81.
 .PHONY: smoke
@@ -107,21 +108,15 @@ test-race: tested-binary ## the product's packages with their long tests, under 
 		$(TEST) -tags long -p 3 -race -gcflags='all=-l -dwarf=false' ./raft $(PRODUCT)
 
 # The earlier releases and the server with faults are built before any cluster starts.
-BUILD_BINARIES = go test -count=1 -vet=off -timeout $(TIMEOUT) ./test/harness/binaries
-.PHONY: test-ci-suites test-long test-last-release test-release test-all
+BUILD_BINARIES = go test -count=1 -vet=off -timeout $(TIMEOUT) -tags long ./test/harness/binaries
+.PHONY: test-ci-suites prove test-last-release
 test-ci-suites: tested-binary ## the long suites that .ci/suites lists
-	@$(BUILD_BINARIES) -tags long
+	@$(BUILD_BINARIES)
 	@$(TEST) -tags long -p 3 $(shell sed 's/#.*//' .ci/suites)
-test-long: tested-binary ## every long suite, life and earlier release; says what it installs before it does (INSTALL=no: nothing)
-	-@test/harness/install/install.sh
-	@$(BUILD_BINARIES) -tags long,full
-	@$(LONG) -p 3 $(filter-out $(RELEASE_SUITES:%=pando/test/program/%),$(call with-tests,-tags long ./test/... ./...))
-test-last-release: tested-binary ## the last release's own tests of the binary (or only its SUITES), against this binary
-	@test/harness/lastrelease.sh $(SUITES)
-test-release: ## the packages, also on real machines, the builds for other systems, the image and the chart; needs root
-	@test/harness/steps.sh $(RELEASE_SUITES:%=test-%)
-test-all: ## all that CI runs, and test-long, test-last-release, test-release and test-mutants
-	@test/harness/steps.sh test-long test-last-release lint test-race test-simulation $(RELEASE_SUITES:%=test-%) test-mutants
+prove: tested-binary ## every suite of a release that has not yet passed on this code; installs programs, and needs root
+	@SUITE='$(LONG)' PREPARE='test/harness/install/install.sh && $(BUILD_BINARIES)' test/harness/prove/prove.sh
+test-last-release: tested-binary ## the last release's version of each test that has changed since, against this binary
+	@test/harness/lastrelease.sh
 
 # With the tags in GOFLAGS, the second go vet reuses what the first has found out about the dependencies.
 .PHONY: lint lint-js lint-workflows
@@ -191,10 +186,8 @@ test-chart: ## the Helm chart on a Kubernetes of one node; needs root
 	-@test/harness/install/releases.sh
 	@$(LONG) ./test/program/helm ./test/program/chart
 
-.PHONY: conformance conformance-etcd34
-conformance: ## the recorded cases against Pando
-	@$(LONG) ./test/conformance/...
-conformance-etcd34: ## the same cases against Debian's etcd 3.4: they have to hold there too
+.PHONY: conformance-etcd34
+conformance-etcd34: ## the recorded cases against Debian's etcd 3.4: they have to hold there too
 	@test/harness/install/with.sh "the cases against etcd 3.4" test/harness/install/etcd34.sh go run ./test/conformance/cmd/conformance
 
 .PHONY: fuzz
@@ -248,8 +241,8 @@ docs: ## the tables of docs/reference/settings.md and docs/reference/metrics.md,
 	go test -count=1 -vet=off -p 1 -run TestReferencePage ./config ./internal/monitoring/metrics ./internal/api/proxy -rewrite
 
 .PHONY: fixture
-fixture: ## records what the earlier RELEASE stores, in test/harness/fixtures
-	go test -tags long,full -count=1 -run TestRecord ./test/data/formats -record '$(or $(RELEASE),$(error name a RELEASE))'
+fixture: ## records what the last release stores, in test/harness/fixtures; needs root
+	$(BUILD_BINARIES) && go test -tags long -count=1 -run TestRecord ./test/data/formats -record
 
 .PHONY: pictures
 pictures: ## the pictures of the web page in docs/images

@@ -16,8 +16,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { target: test, runner: ubuntu-24.04 }
-          - { target: test, runner: ubuntu-24.04-arm }
+          - { target: test-short, runner: ubuntu-24.04 }
+          - { target: test-short, runner: ubuntu-24.04-arm }
           - { target: lint, runner: ubuntu-24.04 }
           - { target: smoke, runner: macos-15 }
     runs-on: ${{ matrix.runner }}
@@ -37,6 +37,6 @@ jobs:
         with:
           node-version: "26"
       # Ubuntu gives an ordinary user no rights in a user namespace. The suites of the manual and of takeovers need them.
-      - if: matrix.target == 'test'
+      - if: matrix.target == 'test-short'
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make ${{ matrix.target }}

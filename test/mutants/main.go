@@ -17,7 +17,7 @@
 // through `go build -overlay`, so no file of the checkout changes. The tests share one cached build
 // of the server, so run no others in the same checkout meanwhile.
 //
-// `make test` only checks that each bug can still be planted in the current source.
+// `make test-short` only checks that each bug can still be planted in the current source.
 package main
 
 import (

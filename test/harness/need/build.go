@@ -7,20 +7,20 @@ import (
 	"testing"
 )
 
-// Long keeps one slow test out of `make test`, as the build tag long does with a file.
+// Long keeps one slow test out of `make test` and `make test-short`, as the build tag long does with a file.
 func Long(t testing.TB) {
 	t.Helper()
 	if !builtWith("-tags", "long") {
-		t.Skip(Mark + "takes long (make test-long, or go test -tags long)")
+		t.Skip(Mark + "takes long (go test -tags long)")
 	}
 }
 
 // Full keeps a long test out of CI, although CI runs its folder. The test runs with the build tag
-// full, which `make test-long` and `make test-NAME` set.
+// full, which `make prove` and `make test-NAME` set.
 func Full(t testing.TB) {
 	t.Helper()
 	if !IsFull() {
-		t.Skip(Mark + "runs before a release (make test-long, or go test -tags long,full)")
+		t.Skip(Mark + "runs before a release (make prove, or go test -tags long,full)")
 	}
 }
 
@@ -28,8 +28,8 @@ func Full(t testing.TB) {
 func IsFull() bool { return builtWith("-tags", "full") }
 
 // NoRaceDetector skips a long test of one goroutine under the race detector, which would slow it
-// down ten times and could find nothing. CI then runs the test only if it is part of `make test`, or
-// if .ci/suites lists its folder. Otherwise the test is left to `make test-long`.
+// down ten times and could find nothing. CI then runs the test only if it is short, or
+// if .ci/suites lists its folder. Otherwise the test is left to `make prove`.
 func NoRaceDetector(t testing.TB) {
 	t.Helper()
 	if builtWith("-race", "true") {

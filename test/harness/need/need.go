@@ -42,7 +42,7 @@ func Root() Lack {
 	if _, scanned := fmt.Sscan(string(text), &inside, &outside, &users); os.Geteuid() == 0 && (err != nil || scanned != nil || users > 1) {
 		return ""
 	}
-	return "needs root (sudo make test-all)"
+	return "needs root"
 }
 
 // packages are the Debian packages that programs are in, where the name is another.
@@ -77,7 +77,7 @@ func Kubernetes(names ...string) Lack {
 	if Program(names...) == "" {
 		return ""
 	}
-	return Lack("needs " + strings.Join(names, ", ") + " in PATH (make test-all takes them from conda-forge if there is micromamba)")
+	return Lack("needs " + strings.Join(names, ", ") + " in PATH (make prove takes them from conda-forge if there is micromamba)")
 }
 
 // installDir is test/harness/install, as a word for the shell.

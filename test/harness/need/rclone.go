@@ -17,5 +17,5 @@ var Rclone = sync.OnceValue(func() Lack {
 	if strings.Contains(string(help), "--auth-key") {
 		return ""
 	}
-	return "needs rclone 1.65 or later (make test-all takes it from conda-forge if there is micromamba)"
+	return "needs rclone 1.65 or later (make prove takes it from conda-forge if there is micromamba)"
 })

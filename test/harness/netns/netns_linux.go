@@ -18,7 +18,7 @@ import (
 // inside marks the process that runs the tests.
 const inside = "PANDO_TEST_IN_NETNS"
 
-const forbidden = "needs a network of its own, which takes root here (sudo make test-all)"
+const forbidden = "needs a network of its own, which takes root here"
 
 // Run runs the tests in a process of their own in a new network, and returns the exit code of both. Where the kernel
 // allows no network without root, the tests are left out, see package need.

@@ -9,7 +9,7 @@ import (
 func TestSummary(t *testing.T) {
 	var out strings.Builder
 	s := summary{to: &out, seed: "7", packages: map[string]*pkg{}}
-	for line := range strings.Lines(`{"Action":"output","Package":"p/skipped","Test":"TestA","Output":"    a_test.go:1: left out: needs root (sudo make test-all)\n"}
+	for line := range strings.Lines(`{"Action":"output","Package":"p/skipped","Test":"TestA","Output":"    a_test.go:1: left out: needs root\n"}
 {"Action":"skip","Package":"p/skipped","Test":"TestA"}
 {"Action":"pass","Package":"p/skipped","Elapsed":1}
 {"Action":"output","Package":"p/whole","Output":"left out: needs etcd\n"}
@@ -32,7 +32,7 @@ func TestSummary(t *testing.T) {
 `) {
 		s.take([]byte(line))
 	}
-	if want := `SKIP  p/skipped  needs root (sudo make test-all)
+	if want := `SKIP  p/skipped  needs root
 SKIP  p/whole  needs etcd
 ok    p/ok  2.5s, CPU 0.4s, passed: 2, skipped: 1
     e_test.go:1: wrong
@@ -42,7 +42,7 @@ FAIL	p/bad
 	}
 	s.skipped = append(s.skipped, "needs etcd")
 	want := `not run:   2  needs etcd
-not run:   1  needs root (sudo make test-all)
+not run:   1  needs root
 FAILED: p/bad TestE
 FAILED: p/hung
 3 passed, 2 failed, 3 skipped, with PANDO_TEST_SEED=7

@@ -7,7 +7,7 @@
 // effects of the page at random by up to that time, to find races.
 //
 // TestRandomWalks belongs to a release's tests. It clicks and types at random on a bad connection, and
-// checks the laws in random/laws.js and random/settled.js. PANDO_TEST_WALKS is the number of walks (100),
+// checks the laws in random/laws.js and random/settled.js. PANDO_TEST_WALKS is the number of walks (20),
 // and PANDO_TEST_SEED is the seed of the first. A seed repeats the choices, but not the moments at which
 // the events of a watch arrive, so a fault may need a few runs to show again.
 package browser

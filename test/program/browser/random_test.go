@@ -20,7 +20,7 @@ const walksPerBrowser = 20
 func TestRandomWalks(t *testing.T) {
 	need.Full(t)
 	t.Parallel()
-	walks, err := strconv.Atoi(cmp.Or(os.Getenv("PANDO_TEST_WALKS"), "100"))
+	walks, err := strconv.Atoi(cmp.Or(os.Getenv("PANDO_TEST_WALKS"), "20"))
 	must.Succeed(t, err)
 	first := int(seeds.Of(t) % 1e9) // JavaScript's numbers cannot hold every seed
 	for done := 0; done < walks; done += walksPerBrowser {

@@ -3,5 +3,5 @@
 // If the installed Go lacks known security fixes, a release build requests a newer Go, and fails if it
 // cannot get one. The test of that step uses a fake go command, and downloads nothing.
 //
-// The tests of `make check-tag`, of the release's text and of the workflows are quick, and run in `make test`.
+// The tests of `make check-tag`, of the release's text and of the workflows are quick, and run in `make test-short`.
 package packages

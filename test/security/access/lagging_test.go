@@ -19,7 +19,7 @@ var forRoot = []string{
 	`POST /v3/cluster/member/add {"peerURLs":["http://127.0.0.1:2"]}`,
 }
 
-// oneForEachAPI are the restrictions that `make test` imposes on a cluster.
+// oneForEachAPI are the restrictions that `make test-short` imposes on a cluster.
 var oneForEachAPI = []string{"v3 protects a share", "v2 protects a share"}
 
 // A member that is cut off admits requests by rules that have changed since. None gets through.
