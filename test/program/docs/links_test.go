@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"pando/config"
+	"pando/test/harness/fixtures"
 	"pando/test/harness/server"
 )
 
@@ -95,22 +96,22 @@ func TestContents(t *testing.T) {
 	}
 }
 
-// Each dated release is in the harness's table of releases, and the changelog names its commit.
-func TestChangelogNamesTheCommits(t *testing.T) {
-	var got, want []string
+// The changelog names each release with its commit. The tests have the data of each release, and run
+// the last one.
+func TestEachReleaseOfTheChangelogIsTested(t *testing.T) {
+	var released []string
 	heading := regexp.MustCompile("(?m)^## (\\S+) - [\\d-]+\n\n(?:This release is commit `(\\w+)`)?")
 	for _, m := range heading.FindAllStringSubmatch(readPage(t, "CHANGELOG.md"), -1) {
-		if m[1] != config.Version { // a release cannot contain its own commit
-			got = append(got, m[1]+" "+m[2])
+		if m[1] == config.Version {
+			continue
+		}
+		released = append(released, m[1])
+		if m[2] == "" || !slices.Contains(fixtures.EveryPando(t), fixtures.OfPando(m[1])) {
+			t.Errorf("%s has the commit %q, and needs a commit and a fixture", m[1], m[2])
 		}
 	}
-	for _, r := range slices.Backward(server.Releases) {
-		if r.Version != server.BeforeV3 {
-			want = append(want, r.Version+" "+r.Commit[:8])
-		}
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("the changelog has %q, and server.Releases has %q", got, want)
+	if len(released) == 0 || released[0] != server.LastVersion() {
+		t.Errorf("the changelog has %q, and the tests take %s for the last release", released, server.LastVersion())
 	}
 }
 
