@@ -34,10 +34,13 @@ type Enrollment interface {
 	CertificateEnds() []metrics.Certificate
 }
 
-// Enforce hands over what the handshakes of a member ask. From now on a connection is closed when its
-// certificate stops being enough.
+// Enforce hands over what the handshakes of a member ask, and reads again which ports demand a
+// certificate, because the member may have overruled a flag since Open. It is called before the ports
+// are served. From then on a connection is closed when its certificate stops being enough.
 func (p *Ports) Enforce(r Restrictions, e Enrollment) {
 	p.restrictions, p.enrollment = r, e
+	p.clients.certs.SetClientCertAuth(p.cfg.ClientTLS.DemandsCertificates())
+	p.peers.certs.SetClientCertAuth(p.cfg.PeerTLS.DemandsCertificates())
 	p.wg.Go(func() { p.clients.certs.Enforce(p.life) })
 	p.wg.Go(func() { p.peers.certs.Enforce(p.life) })
 	p.wg.Go(p.keepReviewingCertificates)

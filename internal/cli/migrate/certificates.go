@@ -58,7 +58,8 @@ func (f *Facts) contradictions() []etcd3.Contradiction {
 		return nil
 	}
 	demanded := !version.LessThan(semver.Version{Major: 3, Minor: 4})
-	return etcd3.Contradictions(f.Config, func(access.Restriction) bool { return demanded })
+	all := etcd3.Contradictions(f.Config, func(access.Restriction) bool { return demanded })
+	return slices.DeleteFunc(all, func(c etcd3.Contradiction) bool { return c.Opens }) // such a port stays closed
 }
 
 // Self returns the member whose settings were given. It has no name if no member matches them.

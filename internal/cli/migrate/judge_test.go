@@ -93,8 +93,8 @@ func TestCertificateFlagsThatContradictEtcd(t *testing.T) {
 		{"3.3.25 3.4.23", client + " --client-cert-auth", ""},
 		{"3.3.25", peerFiles, ""}, // the peer port has only http
 		{"3.4.23 3.7.3", client + " " + peer, ""},
-		{"3.4.23 3.5.33 3.7.3", client + " --client-cert-auth=false", "Omit --client-cert-auth"},
-		{"3.5.33", peer + " --peer-client-cert-auth=false", "Omit --peer-client-cert-auth"},
+		{"3.4.23 3.5.33 3.7.3", client + " --client-cert-auth=false", ""},
+		{"3.5.33", peer + " --peer-client-cert-auth=false", ""},
 	} {
 		cfg, err := config.Parse(strings.Fields("--name m " + c.flags))
 		if err != nil {

@@ -10,8 +10,9 @@ import (
 )
 
 // Only a member's flags decide whether its ports demand a certificate. etcd and earlier releases
-// may have read the same flags the other way, and the cluster's record says how. This file ends a
-// member whose flags contradict that record, so that no port opens or closes unnoticed.
+// may have read the same flags the other way, and the cluster's record says how. No port may open or
+// close unnoticed. So a member keeps a port closed that etcd kept closed, and exits if it finds any
+// contradiction after its ports have begun to serve.
 
 // Contradiction is a port whose flags mean the opposite of what its cluster has done so far.
 type Contradiction struct {
@@ -19,6 +20,8 @@ type Contradiction struct {
 	Opens bool
 	// Problem continues a sentence that begins with the member. Remedy names the flag to change.
 	Problem, Remedy string
+
+	flags *config.TLS // of the port
 }
 
 // Contradictions compares a member's flags with its cluster. demanded reports whether the cluster's
@@ -43,6 +46,7 @@ func Contradictions(cfg *config.Config, demanded func(access.Restriction) bool) 
 				Opens:   true,
 				Problem: fmt.Sprintf("has %s=false, which would open a %s port that etcd kept closed because of %s", certAuth, port.name, caFile),
 				Remedy:  fmt.Sprintf("Omit %s to keep demanding certificates. To open the port, omit %s too", certAuth, caFile),
+				flags:   port.flags,
 			})
 		case now && !before:
 			all = append(all, Contradiction{
@@ -63,10 +67,10 @@ func refusal(all []Contradiction) error {
 	return errors.Join(errs...)
 }
 
-// CheckWaivers returns an error if a flag that is set to false would open a port that etcd kept
-// closed. It is called before the ports are served. If there is such a flag, it waits until the log
-// has been replayed or has stopped.
-func (t *Restrictions) CheckWaivers() error {
+// OverruleWaivers removes from Config each cert-auth flag that is set to false and would open a port
+// that etcd kept closed. etcd's sample configuration has both flags. OverruleWaivers is called before the
+// ports are served. If a flag is false beside a CA, it waits until the log has been replayed or has stopped.
+func (t *Restrictions) OverruleWaivers() error {
 	if !t.Config.ClientTLS.IgnoresCA() && !t.Config.PeerTLS.IgnoresCA() {
 		return nil
 	}
@@ -79,6 +83,11 @@ func (t *Restrictions) CheckWaivers() error {
 	// A member that has never started may have only the log's first entries, which name no version.
 	replacesEtcd := t.Member.Record().Started() && access.LastRunByEtcd34(v, t.Member.MemberID())
 	all := Contradictions(t.Config, func(r access.Restriction) bool { return replacesEtcd || t.Guard.Restricts(v, r) })
-	// A missing record means nothing yet, because the cluster may be new, or ahead of this member.
-	return refusal(slices.DeleteFunc(all, func(c Contradiction) bool { return !c.Opens }))
+	for _, c := range all {
+		if c.Opens { // a missing record means nothing yet: the cluster may be new, or ahead of this member
+			c.flags.Waived = false
+			t.Log.Warn(fmt.Sprintf("this member %s, so that flag is ignored. %s", c.Problem, c.Remedy))
+		}
+	}
+	return nil
 }

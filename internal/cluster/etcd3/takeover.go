@@ -33,7 +33,7 @@ type RestrictedMember interface {
 }
 
 // Restrictions are those of one member. Any goroutine may call ComparesAddresses; one calls
-// CheckWaivers, Inherit and Persist, in that order.
+// OverruleWaivers, Inherit and Persist, in that order.
 type Restrictions struct {
 	*access.Guard
 	Member    RestrictedMember

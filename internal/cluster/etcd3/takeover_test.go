@@ -58,8 +58,15 @@ func TestRestrictionsHaveNoGap(t *testing.T) {
 				}
 			}
 			const omit, set = "Omit --peer-client-cert-auth", "Set --client-cert-auth=true"
-			expect("false, before the ports are served", restrictionsOf(m, true).CheckWaivers(), c.byEtcd && !fresh, omit)
-			expect("CA files alone", restrictionsOf(m, false).CheckWaivers(), false, "")
+			demands := func(what string, waived, want bool) {
+				r := restrictionsOf(m, waived)
+				must.Succeed(t, r.OverruleWaivers())
+				if client, peer := r.Config.ClientTLS.DemandsCertificates(), r.Config.PeerTLS.DemandsCertificates(); client != want || peer != want {
+					t.Errorf("%s: the ports demand certificates: %t and %t", what, client, peer)
+				}
+			}
+			demands("false, before the ports are served", true, c.byEtcd && !fresh)
+			demands("CA files alone", false, true)
 
 			r := restrictionsOf(m, !c.closed)
 			comparesAddresses := func(when string) {
@@ -85,7 +92,7 @@ func TestRestrictionsHaveNoGap(t *testing.T) {
 					t.Errorf("%s is in the log: %t", record, got)
 				}
 			}
-			expect("false, from the log alone", restrictionsOf(m, true).CheckWaivers(), c.byEtcd, omit)
+			demands("false, from the log alone", true, c.byEtcd)
 		})
 	}
 }

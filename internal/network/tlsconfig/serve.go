@@ -30,6 +30,9 @@ func (s *Source) Server(protocols ...string) *tls.Config {
 	return outer
 }
 
+// SetClientCertAuth changes Options.ClientCertAuth. It must not be called after the port's first handshake has begun.
+func (s *Source) SetClientCertAuth(demanded bool) { s.o.ClientCertAuth = demanded }
+
 func (s *Source) newServing(pair *tls.Certificate, pool *x509.CertPool, demanded bool, protocols []string) *serving {
 	c := s.base()
 	c.Certificates = []tls.Certificate{*pair}

@@ -44,7 +44,7 @@ func (p *caPorts) exits(advice string, args ...string) {
 	server.Launch(p.t, o).Exits(p.t, 1, advice)
 }
 
-// The flags that open both ports, and what a member says when it exits.
+// The flags that open both ports, and the advice of a member whose flags contradict its cluster.
 var waived = []string{"--client-cert-auth=false", "--peer-client-cert-auth=false"}
 
 const (
@@ -159,11 +159,14 @@ func TestTakeoverWithCAFilesAlone(t *testing.T) {
 				p.admitStrangers(p.start(waived...).Server, true, true)
 				return
 			}
-			p.exits(omitClientFlag, waived...)
-			g := p.start()
-			p.admitStrangers(g.Server, false, false)
-			g.ok(nil, g.Stop())
-			p.exits(omitPeerFlag, "--peer-client-cert-auth=false")
+			for range 2 { // etcd's sample settings, at the takeover and when the log has the record
+				g := p.start(waived...)
+				p.admitStrangers(g.Server, false, false)
+				g.AwaitLog(t, omitClientFlag, omitPeerFlag)
+				server.Pando(t, slices.Concat([]string{"health", "--listen-client-urls", g.Endpoint}, p.flags, waived)...)
+				g.ok(nil, g.Stop())
+			}
+			p.admitStrangers(p.start().Server, false, false)
 		})
 	}
 }
@@ -175,7 +178,7 @@ func TestRestoredSnapshotOfEtcdKeepsItsDemand(t *testing.T) {
 	server.Pando(t, "restore", fixtures.Unpack(t, fixtures.Etcd35Both)+"/data/member/snap/db", "--skip-hash-check", "--data-dir", p.Dir)
 	g := p.start()
 	g.ok(nil, g.Stop())
-	p.exits(omitClientFlag, waived...)
+	p.admitStrangers(p.start(waived...).Server, false, false)
 }
 
 // A member with an empty directory has to agree with its cluster, whether it is new or has lost its disk.
