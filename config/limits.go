@@ -72,7 +72,8 @@ func (f *flags) limitFlags(s *flag.FlagSet) {
 			"fill the memory. Negative: no limit.")
 	sizeVar(s, &l.memory, "memory-limit", 0, inMiB,
 		"Soft memory limit of the process, in `MiB`. The garbage collector works harder as the process nears "+
-			"this limit. 0: use GOMEMLIMIT if it is set, and otherwise most of the machine's or container's memory.")
+			"this limit. The v3 keys may take at most half of it. "+
+			"0: use GOMEMLIMIT if it is set, and otherwise most of the machine's or container's memory.")
 }
 
 // rpcStreams is how many requests an unattended server lets one connection of gRPC have under way. Some clients open a stream

@@ -63,8 +63,18 @@ func readLimits(root string, allowed int) Limits {
 		for _, file := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
 			l.limitMemory(readNumber(dir, file))
 		}
+		l.limitMemory(inheritedMemory(dir))
 	}
 	return l
+}
+
+// inheritedMemory is the least limit of a control group and of all groups above it, also those that a
+// container cannot see. Only version 1 reports it, so the result is 0 in version 2.
+func inheritedMemory(dir string) (bytes int64) {
+	stat, _ := os.ReadFile(filepath.Join(dir, "memory.stat")) // a missing file limits nothing
+	_, rest, _ := strings.Cut(string(stat), "\nhierarchical_memory_limit ")
+	_, _ = fmt.Sscan(rest, &bytes)
+	return bytes
 }
 
 // controlGroups returns the folders of the control group that limits this process's use of one resource, and of the groups above

@@ -91,10 +91,16 @@ func TestReadLimits(t *testing.T) {
 			"sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us": "100000\n", "sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us": "100000\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "100000000\n",
 		}, 2, 1, 95, true},
+		"version 1, with the limit on a group above the container": {machineFiles{
+			"proc/7/cgroup": "4:memory:/\n", "proc/7/mountinfo": cgroup1Mounts,
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"sys/fs/cgroup/memory/memory.stat":           "cache 0\nhierarchical_memory_limit 134217728\nhierarchical_memsw_limit 268435456\n",
+		}, 2, 2, 128, true},
 		"version 1 without limits": {machineFiles{
 			"proc/7/cgroup": "4:memory:/\n2:cpu,cpuacct:/\n", "proc/7/mountinfo": cgroup1Mounts,
 			"sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us": "-1\n", "sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us": "100000\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"sys/fs/cgroup/memory/memory.stat":           "cache 0\nhierarchical_memory_limit 9223372036854771712\n",
 		}, 2, 2, 1024, false},
 		"a set of one processor": {nil, 1, 1, 1024, false},
 	} {

@@ -185,7 +185,7 @@ func (p *Space) memoryShortage(need cost) lack {
 	}
 	return lack{
 		why: fmt.Sprintf("the keys, their revisions and the leases take %d MiB of memory, and may take %d MiB: "+
-			"delete keys with `pando rm --v3 -r` and compact the history, or add memory", used>>20, allowed>>20),
+			"delete keys with `pando rm --v3 -r` and compact the history, or add memory and raise any --memory-limit", used>>20, allowed>>20),
 		history: excess <= history,
 	}
 }

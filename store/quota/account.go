@@ -18,10 +18,11 @@ import (
 // The memory is counted, and not measured. The heap also holds garbage and the requests of clients,
 // and a start has neither. The count decides only what this member proposes.
 type Account struct {
-	memory int64
-	v2     *store.Store
-	v3     V3
-	keys   atomic.Int64 // the bytes of both APIs at the last Recount
+	memory  int64
+	forKeys int64 // in place of memory, for the room of each API: see LimitKeys
+	v2      *store.Store
+	v3      V3
+	keys    atomic.Int64 // the bytes of both APIs at the last Recount
 
 	mostV2 int64 // the most bytes of v2's keys since NeedsSnapshot last returned true; owned by its caller
 
@@ -47,11 +48,17 @@ func (noV3) MakeRoom(func() bool)         {}
 
 // NewAccount returns the account of a machine or container with so many bytes, or 0 if that is unknown.
 func NewAccount(v2 *store.Store, machineBytes int64) *Account {
+	memory := cmp.Or(machineBytes-min(machineBytes/2, host.ProgramMemory), 1<<60)
 	return &Account{
-		memory: cmp.Or(machineBytes-min(machineBytes/2, host.ProgramMemory), 1<<60), v2: v2, v3: noV3{},
+		memory: memory, forKeys: memory, v2: v2, v3: noV3{},
 		turns: turns{first: make(chan struct{}, 1), ended: make(chan struct{}, 1)},
 	}
 }
+
+// LimitKeys gives both APIs their room from the operator's memory limit, if that is not 0. Work still
+// has the machine's memory, so a member whose keys exceed a low limit deletes them at full speed.
+// LimitKeys is called before the Account is used.
+func (a *Account) LimitKeys(limit int64) { a.forKeys = min(a.memory, cmp.Or(limit, a.memory)) }
 
 // Join adds the v3 half. It is called before the Account is used.
 func (a *Account) Join(v3 V3) { a.v3 = v3 }
@@ -62,13 +69,13 @@ func (a *Account) Memory() int64 { return a.memory }
 // room is how much one API may take while the other API takes so many bytes. Only an operator's
 // quota makes most larger than half of the memory.
 func (a *Account) room(most, other int64) int64 {
-	sure := a.memory / 8
-	left := max(most, a.memory/2) - max(0, other-sure)
+	sure := a.forKeys / 8
+	left := max(most, a.forKeys/2) - max(0, other-sure)
 	return min(most, max(sure, left))
 }
 
 // RoomForV3 is how many bytes the v3 half may take.
-func (a *Account) RoomForV3() int64 { return a.room(a.memory/2, Used(a.v2.View())) }
+func (a *Account) RoomForV3() int64 { return a.room(a.forKeys/2, Used(a.v2.View())) }
 
 // LeastForWork is the room for work that is always left, so that a full member can delete.
 func (a *Account) LeastForWork() int64 { return a.memory / 16 }

@@ -288,7 +288,31 @@ func TestWatchersResumeBeforeALargeDeletion(t *testing.T) {
 	c.watchAll(watchers, done.Del().Header.Revision)(keys)
 }
 
-// The heap is above --memory-limit here, but far from the machine's memory.
+// The member begins with more keys than its limit allows, as after an upgrade or a lowered limit.
+func TestMemoryLimitBoundsTheV3Keys(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	c := &capped{t: t, options: server.Options{Args: []string{unhurried}}}
+	c.start()
+	const keys = 4000 // 24 MB in the account
+	must.Succeed(t, c.put(load{keys: keys, nameBytes: 2000}))
+	c.options.Args = append(c.options.Args, "--memory-limit", "32")
+	c.crashAndStart()
+	if err := c.put(load{keys: 1, nameBytes: 60}); !errors.Is(err, rpctypes.ErrNoSpace) {
+		t.Fatalf("a put ended with %v, want %v", err, rpctypes.ErrNoSpace)
+	}
+	c.AwaitLog(t, "--memory-limit")
+	if got := c.count(); got != keys {
+		t.Errorf("%d keys are served, want %d", got, keys)
+	}
+	server.Put(t, c.Endpoint, "/v2", "is still written")
+	server.Pando(t, "--endpoints", c.Endpoint, "health")
+	_, err := c.client.Do(server.Context(t), deleteAll)
+	must.Succeed(t, err)
+	server.Eventually(t, "a put succeeds", func() error { return c.put(load{keys: 1, nameBytes: 60}) })
+}
+
+// The heap is above the soft limit here, but far from the machine's memory. The keys are within the limit.
 func TestAServerFarFromItsMemoryRefusesNothing(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
@@ -297,9 +321,9 @@ func TestAServerFarFromItsMemoryRefusesNothing(t *testing.T) {
 	for i := range 2000 {
 		<-c.client.Watch(t.Context(), fmt.Sprintf("/other/%d/", i), clientv3.WithPrefix(), clientCreated)
 	}
-	must.Succeed(t, c.put(load{keys: 40_000, nameBytes: 60, valueBytes: 100}))
+	must.Succeed(t, c.put(load{keys: 15_000, nameBytes: 60, valueBytes: 400}))
 	listed, err := c.client.Get(server.Context(t), "/d/", clientv3.WithPrefix())
-	if err != nil || len(listed.Kvs) != 40_000 {
+	if err != nil || len(listed.Kvs) != 15_000 {
 		t.Fatalf("the list ended with %v, want all keys", err)
 	}
 	server.Pando(t, "--endpoints", c.Endpoint, "--timeout", patience.String(), "backup", filepath.Join(t.TempDir(), "backup"))
