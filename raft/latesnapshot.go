@@ -28,6 +28,7 @@ type lateSnapshot struct {
 	job     snapshotJob
 	history History
 	weight  int64 // the bytes of the image's events when it was taken
+	dueAt   int64 // the uncovered log at that time, and at most snapshotter.memory
 }
 
 // postpone makes a snapshot wait if its history is heavy, and reports whether it did.
@@ -40,7 +41,7 @@ func (s *snapshotter) postpone(j snapshotJob) bool {
 	if weight <= heavyHistory {
 		return false
 	}
-	s.late.Store(&lateSnapshot{job: j, history: history, weight: weight})
+	s.late.Store(&lateSnapshot{job: j, history: history, weight: weight, dueAt: min(s.uncovered(j.entries), s.memory)})
 	return true
 }
 
@@ -53,8 +54,8 @@ func (s *snapshotter) endsWait(late *lateSnapshot, entries uint64) bool {
 		return true
 	case count > 0 && entries-late.job.entries >= count:
 		return true // the operator wants the next snapshot now
-	case s.uncovered(entries) >= s.memory+min(late.weight, s.lateLog):
-		return true // a start has no memory for a longer log
+	case s.uncovered(entries) >= late.dueAt+min(late.weight, s.lateLog):
+		return true // so much log would have replaced the events, if its entries made any
 	default:
 		return late.history.Pinned() > late.weight
 	}

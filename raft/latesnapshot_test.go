@@ -141,6 +141,19 @@ func littleMemory(p *simPlan) {
 	p.history, p.snapshotCount, p.logMemory, p.lateLog = 1000, 10_000, 40*200, 35*200
 }
 
+// The snapshot was due long before the log reached its memory, and nothing replaces its events.
+func TestLateSnapshotWaitsForAtMostOneHistoryOfLog(t *testing.T) {
+	withLateSnapshot(t, func(p *simPlan) { p.history = 1000 }, func(s *simulation, lead, _ *simMember) {
+		late := lead.node.snaps.late.Load()
+		lead.node.disk.written.Add(late.weight * 9 / 10) // stands for entries that make no event
+		s.within(time.Second, "a write succeeds", lead.tryWrite(0, time.Second))
+		s.never(time.Second, "it is written early", func() bool { return lead.writtenSnapshot() > 0 })
+		lead.node.disk.written.Add(late.weight / 10)
+		s.within(time.Second, "a write succeeds", lead.tryWrite(0, time.Second))
+		s.within(time.Second, "it is written", func() bool { return lead.writtenSnapshot() == late.job.meta.Index })
+	})
+}
+
 // The log that was replayed counts towards the bound, although each restart discards the late snapshot.
 func TestRestartsDoNotLengthenTheLog(t *testing.T) {
 	withLateSnapshot(t, littleMemory, func(s *simulation, lead, follower *simMember) {

@@ -216,3 +216,21 @@ func TestDeletionOfALargeDirectoryEndsTheWait(t *testing.T) {
 	server.Do(t, s.Endpoint, "DELETE", "/v2/keys/dir?recursive=true")
 	s.AwaitLog(t, "snapshot written")
 }
+
+// Refused writes go through the log, and replace no events. The memory would allow 512 MiB of log.
+func TestWritesWithoutEventsEndTheWait(t *testing.T) {
+	s := server.Start(t, server.Options{Args: []string{"--memory-limit=8192", "--request-timeout=1m"}})
+	large := strings.Repeat("v", 1_000_000)
+	for range 10 {
+		server.Put(t, s.Endpoint, "/big", large)
+	}
+	c := keys.New(s.Endpoint, 1)
+	defer c.Close()
+	for range 60 {
+		a, err := c.Do(t.Context(), "PUT", keys.Path("/big", "prevExist", "false"), keys.Form("value", large))
+		if err != nil || a.OK() {
+			t.Fatalf("%.200v, %v; want a refusal", a, err)
+		}
+	}
+	s.AwaitLog(t, "snapshot written")
+}
