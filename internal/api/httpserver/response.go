@@ -254,13 +254,13 @@ func (w *response) sendDirect(p []byte) {
 func (w *response) SetReadDeadline(time.Time) error { return nil }
 
 // SetWriteDeadline is called by http.ResponseController. While a deadline is set, the socket buffers
-// little, so that writes follow the client's reads. Watches have no deadline, and keep the large buffer.
+// little, so that writes follow the client's reads. Watches have no deadline, and keep the listener's buffer.
 func (w *response) SetWriteDeadline(t time.Time) error {
 	switch {
 	case !t.IsZero() && !w.hasDeadline:
 		w.conn.limitUnsent(httpconn.MaxUnsent)
 		w.conn.leavePlace() // other long bodies must not wait for this client's reads
-	case t.IsZero() && w.hasDeadline:
+	case t.IsZero() && w.hasDeadline && !w.conn.server.options.KeepUnsent:
 		w.conn.limitUnsent(0)
 	}
 	w.hasDeadline = !t.IsZero()

@@ -52,6 +52,8 @@ type Options struct {
 	// HeaderBytes is the length of the longest head that is plain, if that is less than
 	// readBufferSize.
 	HeaderBytes int
+	// KeepUnsent says that the listener has limited the unsent bytes of each socket for good.
+	KeepUnsent bool
 	// Elsewhere returns true for paths that net/http has to serve, because their handlers need the
 	// end of r.Context(). nil: there are none.
 	Elsewhere func(path string) bool

@@ -84,7 +84,7 @@ func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget
 	}
 	p.ownServer = httpserver.New(instantReads{h, member.Opened()}, httpserver.Options{
 		HeaderTimeout: c.limits.HeaderTimeout, IdleTimeout: c.limits.IdleTimeout, BodyTimeout: bodyTimeout,
-		HeaderBytes: c.limits.HeaderBytes, Logger: apiLog,
+		HeaderBytes: c.limits.HeaderBytes, KeepUnsent: p.scarceMemory, Logger: apiLog,
 		Held: member.Drive, Elsewhere: lastsLong,
 		Brief: func(r *http.Request) bool {
 			return wait.Closed(member.Opened()) && member.Crowded() && httpapi.IsWrite(r) &&

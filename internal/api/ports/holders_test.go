@@ -19,7 +19,7 @@ func TestTheLargestHolderIsNamed(t *testing.T) {
 	defer ls.close()
 	tcp, otherTCP, unix := 0, 1, 2
 	var held *holders
-	ls.limit(3, func(h *holders) { held = h })
+	ls.limit(3, false, func(h *holders) { held = h })
 	var all []net.Conn
 	connect := func(i int) net.Conn {
 		client, err := net.Dial(ls[i].Addr().Network(), ls[i].Addr().String())

@@ -40,14 +40,15 @@ const (
 // limit lets at most n connections be open over all the listeners together.
 // turnedAway more are accepted for refusalTime and get no answer but that there
 // are too many (httpapi.Conn); beyond that clients wait in the system's queue.
-// File descriptors stay free for the log and the snapshots.
-func (ls listeners) limit(n int, onRefusal func(*holders)) {
+// File descriptors stay free for the log and the snapshots. limitUnsent limits the
+// unsent bytes of every connection.
+func (ls listeners) limit(n int, limitUnsent bool, onRefusal func(*holders)) {
 	slots, refusals, heads := make(chan struct{}, n), make(chan struct{}, turnedAway), httpapi.NewHeads()
 	held := newHolders()
 	for i, l := range ls {
 		ls[i].Listener = &limited{
 			Listener: l.Listener, secure: l.secure, slots: slots, refusals: refusals, heads: heads,
-			holders: held, onRefusal: onRefusal, closed: make(chan struct{}),
+			holders: held, onRefusal: onRefusal, limitUnsent: limitUnsent, closed: make(chan struct{}),
 		}
 	}
 }
@@ -57,6 +58,7 @@ func (ls listeners) limit(n int, onRefusal func(*holders)) {
 type limited struct {
 	net.Listener
 	secure          bool
+	limitUnsent     bool
 	slots, refusals chan struct{}
 	heads           *httpapi.Heads
 	holders         *holders
@@ -100,6 +102,9 @@ func (l *limited) newConn(c net.Conn, slot chan struct{}) *limitedConn {
 		if conn.wire = socket.NewWire(c); conn.wire != nil {
 			conn.Conn = conn.wire
 		}
+	}
+	if l.limitUnsent {
+		conn.limitUnsent()
 	}
 	return conn
 }

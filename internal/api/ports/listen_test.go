@@ -48,7 +48,7 @@ func TestConnectionLimitIsShared(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ls.close()
-	ls.limit(1, func(*holders) {})
+	ls.limit(1, false, func(*holders) {})
 	dial := func(l net.Listener) net.Conn {
 		c, err := net.Dial("tcp", l.Addr().String())
 		if err != nil {

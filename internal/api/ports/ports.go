@@ -51,6 +51,10 @@ type Ports struct {
 	restrictions Restrictions // set before the first handshake
 	enrollment   Enrollment   // likewise
 
+	// scarceMemory is true under a memory limit. A control group of version 2 counts the sockets'
+	// buffers, so a client that stops reading must not fill the 4 MB that Linux would give it.
+	scarceMemory bool
+
 	presented certexpiry.Clients
 	warnings  certexpiry.Warnings
 	strays    logging.Limiter
@@ -72,6 +76,7 @@ func Open(ctx context.Context, cfg *config.Config, kind Kind, network host.Netwo
 		return nil, err
 	}
 	p := &Ports{cfg: cfg, kind: kind, log: log, fail: fail, network: network}
+	p.scarceMemory = cfg.Limits.Memory > 0 || host.ReadLimits().MemoryLimited
 	if err := p.loadCertificates(kind); err != nil {
 		return nil, err
 	}

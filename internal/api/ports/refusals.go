@@ -23,7 +23,7 @@ type refusals struct {
 func (p *Ports) limit(at *port, n int, warning string) {
 	r := &at.refused
 	finding, advice := logging.SplitAdvice(warning)
-	at.limit(n, func(held *holders) {
+	at.limit(n, p.scarceMemory && at == &p.clients, func(held *holders) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.count++

@@ -4,6 +4,7 @@ package streams
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
+	"pando/internal/host"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -27,17 +29,7 @@ func TestLongResponsesFollowTheirReader(t *testing.T) {
 	plain, encrypted := server.Start(t, server.Options{Client: server.FreeAddr(t)}), server.Start(t, secure)
 	proxy := server.Start(t, server.Proxy("default="+plain.Peer))
 	var local net.Addr
-	client := http.Client{Transport: &http.Transport{
-		TLSClientConfig: secure.TLS, DisableCompression: true,
-		DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
-			c, err := net.Dial(network, address)
-			if err != nil {
-				return nil, err
-			}
-			local = c.LocalAddr()
-			return c, c.(*net.TCPConn).SetReadBuffer(128 << 10)
-		},
-	}}
+	client := smallBufferClient(secure.TLS, &local)
 	for _, s := range []*server.Server{plain, encrypted} {
 		response, err := client.PostForm(s.Endpoint+"/v2/keys/t", map[string][]string{"value": {strings.Repeat("v", 4<<20)}})
 		must.Succeed(t, err)
@@ -61,6 +53,63 @@ func TestLongResponsesFollowTheirReader(t *testing.T) {
 			t.Errorf("%s: the server's socket holds %d bytes", url, most)
 		}
 	}
+}
+
+// A control group of version 2 counts the sockets' buffers. Without a memory limit, a paused stream
+// keeps the large buffer, and so survives a longer pause.
+func TestPausedStreamHoldsLittleUnderAMemoryLimit(t *testing.T) {
+	need.Test(t, need.Linux())
+	t.Parallel()
+	const little = 512 << 10
+	for name, o := range map[string]server.Options{"plain": {Client: server.FreeAddr(t)}, "TLS": server.Secure(t)} {
+		t.Run(name, func(t *testing.T) {
+			o.Args = append(o.Args, "--memory-limit=1024")
+			if queued := awaitQueuedFor(t, pausedStream(t, o)); queued > little {
+				t.Errorf("the server's socket holds %d bytes", queued)
+			}
+		})
+	}
+	if !host.ReadLimits().MemoryLimited {
+		client := pausedStream(t, server.Options{Client: server.FreeAddr(t)})
+		server.Until(t, "the socket holds more without a limit", func() bool { return awaitQueuedFor(t, client) > little })
+	}
+}
+
+// pausedStream starts a server, and has it send 2 MB of events to a client that does not read them. The
+// connection has had a paced response before. pausedStream returns the client's address.
+func pausedStream(t *testing.T, o server.Options) (local net.Addr) {
+	s, writer := server.Start(t, o), server.HTTPClient(o.TLS)
+	put := func(key string, size int) {
+		_, err := server.FetchOK(writer, "PUT", s.Endpoint+"/v2/keys/"+key, "value="+strings.Repeat("v", size),
+			"Content-Type", "application/x-www-form-urlencoded")
+		must.Succeed(t, err)
+	}
+	reader := smallBufferClient(o.TLS, &local)
+	put("long", 1<<20)
+	_, err := server.FetchOK(reader, "GET", s.Endpoint+"/v2/keys/long", "")
+	must.Succeed(t, err)
+	stream, err := reader.Get(s.Endpoint + "/v2/keys/dir?wait=true&recursive=true&stream=true")
+	must.Succeed(t, err)
+	t.Cleanup(func() { stream.Body.Close() })
+	for i := range 70 {
+		put(fmt.Sprint("dir/", i), 30_000)
+	}
+	return local
+}
+
+// smallBufferClient returns a client whose sockets receive little. It stores its last address in local.
+func smallBufferClient(secure *tls.Config, local *net.Addr) *http.Client {
+	return &http.Client{Transport: &http.Transport{
+		TLSClientConfig: secure, DisableCompression: true,
+		DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
+			c, err := net.Dial(network, address)
+			if err != nil {
+				return nil, err
+			}
+			*local = c.LocalAddr()
+			return c, c.(*net.TCPConn).SetReadBuffer(128 << 10)
+		},
+	}}
 }
 
 // awaitQueuedFor waits until the server's socket holds bytes for a client, and returns their number.
