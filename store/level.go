@@ -12,7 +12,8 @@ const (
 )
 
 // Level is the lowest level that the members have published, and LevelEtcd if none has published
-// anything. A member that has never started counts only if it has a placeholder, which says LevelV3.
+// anything. A member that has never started counts only if it has a placeholder, which says LevelChecked
+// or, if a release up to 1.14 wrote it, may say LevelV3.
 func (v *View) Level() int { return v.cluster.level }
 
 // Level is View.Level of the applied state. Only the apply goroutine calls it.

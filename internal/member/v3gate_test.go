@@ -25,7 +25,7 @@ func TestOnlyAWriteOpensV3(t *testing.T) {
 	}
 	inprocess.Must(t, gate.OpenV3(t.Context()))
 	v := m.View()
-	if absent, _ := v.Member(2); !m.Database().IsOpen() || v.ClusterVersion() != "3.4.0" || absent.Pando != store.LevelV3 {
+	if absent, _ := v.Member(2); !m.Database().IsOpen() || v.ClusterVersion() != "3.4.0" || absent.Pando != store.LevelChecked {
 		t.Errorf("after a write: version %s, placeholder %+v", v.ClusterVersion(), absent)
 	}
 	if err := gate.OpenV3(t.Context()); err != nil || m.View().RaftIndex != v.RaftIndex {

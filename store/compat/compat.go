@@ -60,15 +60,6 @@ func StartsOldRules(c *store.Command) bool {
 	return level > store.LevelEtcd && level < store.LevelChecked
 }
 
-// Placeholder is the level that stands for a member which has never started. Pando 1.0 may try to
-// start in that place, unless the cluster is self-managed: 1.0 has no --join to get a certificate with.
-func Placeholder(selfManaged bool) int {
-	if selfManaged {
-		return store.LevelChecked
-	}
-	return store.LevelV3
-}
-
 // Abilities are what the member records allow.
 type Abilities struct {
 	records interface {

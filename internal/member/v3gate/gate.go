@@ -173,17 +173,14 @@ func (g *Gate) awaitCapable(ctx context.Context) error {
 // reserveAbsent writes placeholders for the members that have no record and are not connected. A
 // connected one may be an etcd, and is about to say so. What fails is left to the next call.
 //
-// A placeholder is an ordinary write, so Pando 1.0 comes to the same verdict on the opening entry.
-// Whatever starts in that place cannot diverge in silence. The cluster keeps to the rules of the
-// placeholder's level, a Pando without the v3 API stops at the opening entry, and an etcd is sent no
-// entries (see package peerconn).
+// A placeholder says that only Pando can start in that place: an etcd is sent no entries (see package
+// peerconn). Its level takes no ability from the cluster.
 func (g *Gate) reserveAbsent(ctx context.Context) {
-	level := compat.Placeholder(g.m.Config.SelfManaged())
 	for _, m := range g.m.View().Members() {
 		if m.Started() || compat.IsPando(m) || m.ID == g.m.MemberID() || g.links.Active(m.ID) {
 			continue
 		}
-		placeholder := store.Attributes{Pando: level}.Publish(m.ID)
+		placeholder := store.Attributes{Pando: store.LevelChecked}.Publish(m.ID)
 		placeholder.PrevExist = new(false)
 		result, err := g.m.Do(ctx, placeholder)
 		switch {

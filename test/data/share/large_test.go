@@ -133,8 +133,7 @@ func TestStepsSurviveKills(t *testing.T) {
 	awaitEqual(t, c, many+8)
 }
 
-// While a member has a placeholder, entries are applied by the lax rules of Pando 1.0. Nothing is
-// proposed then that those rules would judge wrongly.
+// A member that has never started has a placeholder, which takes no ability from the cluster.
 func TestWithAMemberThatHasNeverStarted(t *testing.T) {
 	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t)})
 	late, current := c.Members()[0], c.Members()[1]
@@ -147,6 +146,8 @@ func TestWithAMemberThatHasNeverStarted(t *testing.T) {
 	if _, err := v3.Txn(t.Context()).Then(nothing, clientv3.OpPut("/s/0/0/x", "1")).Commit(); err == nil {
 		t.Error("a key below a value is accepted")
 	}
+	must.Succeed(t, v2Client(t, current.Endpoint).Share(t.Context(), "/app", ""))
+	must.Succeed(t, v2Client(t, current.Endpoint).EndShareKeeping(t.Context(), "/app", "v2"))
 	late.Start()
 	awaitEqual(t, c, many/2)
 }
