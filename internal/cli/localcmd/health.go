@@ -152,6 +152,9 @@ func askEndpoints(ctx context.Context, s *session.Session) error {
 	if err != nil {
 		return showHealth(s, "", err.Error())
 	}
+	if !s.NamesCluster() { // the second default is only the old port, on which a server need not listen
+		endpoints = endpoints[:1]
+	}
 	var problems []string
 	var text strings.Builder
 	for _, url := range endpoints {

@@ -125,6 +125,9 @@ func (s *Session) chooseCluster() (chosen clusterSetting) {
 	return chosen
 }
 
+// NamesCluster reports whether a flag or a variable says where the cluster is.
+func (s *Session) NamesCluster() bool { return s.chooseCluster().value != "" }
+
 // FindEndpoints returns the URLs of the cluster that the command works on.
 func (s *Session) FindEndpoints() ([]string, error) {
 	switch chosen := s.chooseCluster(); {

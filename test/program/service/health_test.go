@@ -43,6 +43,16 @@ func TestHealth(t *testing.T) {
 	}
 }
 
+func TestHealthWithAClientFlagNeedsOnlyTheUsualPort(t *testing.T) {
+	server.Start(t, server.Options{Client: "127.0.0.1:2379"})
+	if out, status := health(t, "--timeout", "1m"); status != 0 {
+		t.Errorf("without endpoints: %d, %s", status, out)
+	}
+	if out, status := health(t, "--endpoints", "http://127.0.0.1:2379,http://127.0.0.1:4001"); status != 1 || !strings.Contains(out, "4001") {
+		t.Errorf("with both ports as endpoints: %d, %s", status, out)
+	}
+}
+
 // The whitelist need not name the listen address, which in the image is 0.0.0.0.
 func TestHealthWithAHostWhitelist(t *testing.T) {
 	for _, hosts := range []string{"pando.example,localhost", "::1", "*"} {
