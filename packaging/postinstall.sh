@@ -49,13 +49,15 @@ restart_is_forbidden() {
 }
 
 # The member hands over its leadership and stops in good order. It is waited for, so that machines
-# that are upgraded one after the other never lack two members.
+# that are upgraded one after the other never lack two members. If it does not keep running, the
+# script fails, so that a playbook halts before the next machine. A member that runs may only lack a quorum.
 restart() {
 	if restart_is_forbidden "$1"; then
 		echo "pando: policy-rc.d forbids a restart, so the old program still runs. Later, run: systemctl restart $1"
 		return
 	fi
 	systemctl restart "$1" || true
+	started=$(process_of "$1")
 	for _ in $(seq 30); do
 		if healthy "$1"; then
 			echo "pando: $1.service restarted, and healthy"
@@ -63,6 +65,11 @@ restart() {
 		fi
 		sleep 1
 	done
+	# Another process means that systemd keeps restarting a member that exits.
+	if [ "$started" = 0 ] || [ "$(process_of "$1")" != "$started" ]; then
+		echo "pando: $1.service does not keep running after its restart. Upgrade no other member. See: journalctl --unit $1" >&2
+		exit 1
+	fi
 	echo "pando: not healthy 30 s after its restart. Before you upgrade another member: journalctl --unit $1" >&2
 }
 

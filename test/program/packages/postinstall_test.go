@@ -1,0 +1,49 @@
+package packages
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"pando/test/harness/must"
+	"pando/test/harness/need"
+)
+
+// machine replaces the programs by which the package's script would change this machine. The service
+// is active, and the shell command in $MAIN_PID prints its process.
+const machine = `
+getent() { :; }
+install() { :; }
+sleep() { :; }
+systemctl() { if [ "$1" = show ]; then echo "MainPID=$(eval "$MAIN_PID")"; fi; }
+env() { cat >/dev/null; "$HEALTH"; }
+`
+
+func TestPostinstallFailsIfTheServiceDoesNotRun(t *testing.T) {
+	need.Test(t, need.Linux())
+	script := machine + strings.NewReplacer(
+		"/run/systemd/system", ".", "/usr/sbin/policy-rc.d", "./none", "update-alternatives", "true", "seq 30", "seq 2",
+	).Replace(string(must.Read(t, filepath.Join(root, "packaging/postinstall.sh"))))
+	for name, c := range map[string]struct {
+		mainPID, health string
+		status          int
+		says            string
+	}{
+		"healthy":                {"echo $$", "true", 0, "restarted, and healthy"},
+		"without a quorum":       {"echo $$", "false", 0, "not healthy"},
+		"without a process":      {"echo 0", "true", 1, "does not keep running"},
+		"exits after its start":  {"if mkdir asked 2>/dev/null; then echo $$; else echo 0; fi", "false", 1, "does not keep running"},
+		"starts again and again": {"echo >>starts; wc -l <starts", "false", 1, "does not keep running"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sh := exec.Command("sh", "-c", script)
+			sh.Dir, sh.Env = t.TempDir(), append(os.Environ(), "MAIN_PID="+c.mainPID, "HEALTH="+c.health)
+			out, err := sh.CombinedOutput()
+			if sh.ProcessState.ExitCode() != c.status || !strings.Contains(string(out), c.says) {
+				t.Errorf("%v, want status %d and %q:\n%s", err, c.status, c.says, out)
+			}
+		})
+	}
+}
