@@ -153,7 +153,6 @@ func (p *parts) prepare() error {
 	p.clock = clock.New(p.life)
 	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: p.eventBytes, Now: p.clock.Now})
 	account := quota.NewAccount(tree, host.ReadLimits().Memory)
-	account.LimitKeys(cfg.Limits.Memory)
 	p.member = member.New(p.life, member.Options{
 		Config: cfg, Store: tree, Audit: records, Verdict: p.checker, Log: p.log, Account: account,
 		Quota:     quota.New(account, cfg.Limits.QuotaV2, host.ProcessMemoryLimit(), p.log),

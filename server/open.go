@@ -45,6 +45,10 @@ func (p *parts) open(ctx context.Context) error {
 	if err := p.restrictions.Inherit(fresh); err != nil {
 		return err
 	}
+	if !m.Account.LimitKeys(p.cfg.Limits.Memory) {
+		p.log.Warn("the keys already take more memory than --memory-limit leaves them, so until the next start " +
+			"it does not bound the v3 keys. Raise it to twice pando_key_memory_bytes or more")
+	}
 	p.auth.WarnOfGuest()
 	p.gate.CheckReplayed()
 	if err := p.beforeKeys(ctx, record); err != nil || ctx.Err() != nil {

@@ -18,11 +18,11 @@ import (
 // The memory is counted, and not measured. The heap also holds garbage and the requests of clients,
 // and a start has neither. The count decides only what this member proposes.
 type Account struct {
-	memory  int64
-	forKeys int64 // in place of memory, for the room of each API: see LimitKeys
-	v2      *store.Store
-	v3      V3
-	keys    atomic.Int64 // the bytes of both APIs at the last Recount
+	memory int64
+	limit  atomic.Int64 // see LimitKeys; 0 if only the memory counts
+	v2     *store.Store
+	v3     V3
+	keys   atomic.Int64 // the bytes of both APIs at the last Recount
 
 	mostV2 int64 // the most bytes of v2's keys since NeedsSnapshot last returned true; owned by its caller
 
@@ -48,17 +48,27 @@ func (noV3) MakeRoom(func() bool)         {}
 
 // NewAccount returns the account of a machine or container with so many bytes, or 0 if that is unknown.
 func NewAccount(v2 *store.Store, machineBytes int64) *Account {
-	memory := cmp.Or(machineBytes-min(machineBytes/2, host.ProgramMemory), 1<<60)
 	return &Account{
-		memory: memory, forKeys: memory, v2: v2, v3: noV3{},
+		memory: cmp.Or(machineBytes-min(machineBytes/2, host.ProgramMemory), 1<<60), v2: v2, v3: noV3{},
 		turns: turns{first: make(chan struct{}, 1), ended: make(chan struct{}, 1)},
 	}
 }
 
-// LimitKeys gives both APIs their room from the operator's memory limit, if that is not 0. Work still
-// has the machine's memory, so a member whose keys exceed a low limit deletes them at full speed.
-// LimitKeys is called before the Account is used.
-func (a *Account) LimitKeys(limit int64) { a.forKeys = min(a.memory, cmp.Or(limit, a.memory)) }
+// LimitKeys gives both APIs their room from the operator's memory limit, if that is not 0. Work keeps
+// the machine's memory, because the limit is soft. A member calls LimitKeys when it has caught up.
+//
+// It changes nothing and returns false if the v3 keys already exceed that room. The member would
+// otherwise fail its health checks from its start on, and so would each member with the same flag.
+func (a *Account) LimitKeys(limit int64) bool {
+	if limit == 0 || limit >= a.memory {
+		return true
+	}
+	if v3, _ := a.v3.Memory(); v3 > roomIn(limit, limit/2, Used(a.v2.View())) {
+		return false
+	}
+	a.limit.Store(limit)
+	return true
+}
 
 // Join adds the v3 half. It is called before the Account is used.
 func (a *Account) Join(v3 V3) { a.v3 = v3 }
@@ -66,16 +76,21 @@ func (a *Account) Join(v3 V3) { a.v3 = v3 }
 // Memory returns the bytes of the machine or the container that the program itself leaves.
 func (a *Account) Memory() int64 { return a.memory }
 
+// forKeys is the memory of which each API gets its room.
+func (a *Account) forKeys() int64 { return cmp.Or(a.limit.Load(), a.memory) }
+
 // room is how much one API may take while the other API takes so many bytes. Only an operator's
 // quota makes most larger than half of the memory.
-func (a *Account) room(most, other int64) int64 {
-	sure := a.forKeys / 8
-	left := max(most, a.forKeys/2) - max(0, other-sure)
+func (a *Account) room(most, other int64) int64 { return roomIn(a.forKeys(), most, other) }
+
+func roomIn(memory, most, other int64) int64 {
+	sure := memory / 8
+	left := max(most, memory/2) - max(0, other-sure)
 	return min(most, max(sure, left))
 }
 
 // RoomForV3 is how many bytes the v3 half may take.
-func (a *Account) RoomForV3() int64 { return a.room(a.forKeys/2, Used(a.v2.View())) }
+func (a *Account) RoomForV3() int64 { return a.room(a.forKeys()/2, Used(a.v2.View())) }
 
 // LeastForWork is the room for work that is always left, so that a full member can delete.
 func (a *Account) LeastForWork() int64 { return a.memory / 16 }

@@ -288,28 +288,26 @@ func TestWatchersResumeBeforeALargeDeletion(t *testing.T) {
 	c.watchAll(watchers, done.Del().Header.Revision)(keys)
 }
 
-// The member begins with more keys than its limit allows, as after an upgrade or a lowered limit.
 func TestMemoryLimitBoundsTheV3Keys(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
-	c := &capped{t: t, options: server.Options{Args: []string{unhurried}}}
+	c := &capped{t: t, options: server.Options{Args: []string{unhurried, "--memory-limit=32"}}}
 	c.start()
-	const keys = 4000 // 24 MB in the account
-	must.Succeed(t, c.put(load{keys: keys, nameBytes: 2000}))
-	c.options.Args = append(c.options.Args, "--memory-limit", "32")
+	tooMany := load{keys: 4000, nameBytes: 2000} // 22 MiB in the account
+	for _, when := range []string{"at first", "after a restart"} {
+		if err := c.put(tooMany); !errors.Is(err, rpctypes.ErrNoSpace) {
+			t.Fatalf("%s, the puts ended with %v, want %v", when, err, rpctypes.ErrNoSpace)
+		}
+		c.AwaitLog(t, "raise any --memory-limit")
+		c.crashAndStart()
+	}
+
+	// A member that begins with too many keys, as after an upgrade, has to stay healthy and take writes.
+	c.options.Args = []string{unhurried, "--memory-limit=24"}
 	c.crashAndStart()
-	if err := c.put(load{keys: 1, nameBytes: 60}); !errors.Is(err, rpctypes.ErrNoSpace) {
-		t.Fatalf("a put ended with %v, want %v", err, rpctypes.ErrNoSpace)
-	}
-	c.AwaitLog(t, "--memory-limit")
-	if got := c.count(); got != keys {
-		t.Errorf("%d keys are served, want %d", got, keys)
-	}
-	server.Put(t, c.Endpoint, "/v2", "is still written")
+	c.AwaitLog(t, "does not bound the v3 keys")
 	server.Pando(t, "--endpoints", c.Endpoint, "health")
-	_, err := c.client.Do(server.Context(t), deleteAll)
-	must.Succeed(t, err)
-	server.Eventually(t, "a put succeeds", func() error { return c.put(load{keys: 1, nameBytes: 60}) })
+	must.Succeed(t, c.put(tooMany))
 }
 
 // The heap is above the soft limit here, but far from the machine's memory. The keys are within the limit.
