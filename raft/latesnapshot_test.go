@@ -145,10 +145,10 @@ func littleMemory(p *simPlan) {
 func TestLateSnapshotWaitsForAtMostOneHistoryOfLog(t *testing.T) {
 	withLateSnapshot(t, func(p *simPlan) { p.history = 1000 }, func(s *simulation, lead, _ *simMember) {
 		late := lead.node.snaps.late.Load()
-		lead.node.disk.written.Add(late.weight * 9 / 10) // stands for entries that make no event
+		lead.node.snaps.lastLog.Add(-late.weight * 9 / 10) // stands for entries that make no event
 		s.within(time.Second, "a write succeeds", lead.tryWrite(0, time.Second))
 		s.never(time.Second, "it is written early", func() bool { return lead.writtenSnapshot() > 0 })
-		lead.node.disk.written.Add(late.weight / 10)
+		lead.node.snaps.lastLog.Add(-late.weight / 10)
 		s.within(time.Second, "a write succeeds", lead.tryWrite(0, time.Second))
 		s.within(time.Second, "it is written", func() bool { return lead.writtenSnapshot() == late.job.meta.Index })
 	})
