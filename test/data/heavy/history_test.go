@@ -15,6 +15,7 @@ import (
 	"pando/internal/backup/offsite"
 	"pando/test/harness/bucket"
 	"pando/test/harness/cluster"
+	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
