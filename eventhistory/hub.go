@@ -209,6 +209,13 @@ func (h *Hub) Span() (oldest, last uint64) {
 	return h.window.oldest, h.window.last
 }
 
+// Bytes is the Event.Memory of all events in the window.
+func (h *Hub) Bytes() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.window.bytes
+}
+
 // Asked is how many watches were asked for, refused ones too.
 func (h *Hub) Asked() uint64 {
 	h.mu.Lock()

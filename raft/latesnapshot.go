@@ -10,6 +10,8 @@ package raft
 type History interface {
 	// Trim drops the events that have left the live history. It returns the bytes of the remaining events.
 	Trim() (left int64)
+	// Live returns the bytes of the events in the live history.
+	Live() int64
 	// Pinned is about how many bytes of replaced keys only the image keeps in memory.
 	Pinned() int64
 }
@@ -54,8 +56,10 @@ func (s *snapshotter) endsWait(late *lateSnapshot, entries uint64) bool {
 		return true
 	case count > 0 && entries-late.job.entries >= count:
 		return true // the operator wants the next snapshot now
-	case s.uncovered(entries) >= late.dueAt+min(late.weight, s.lateLog):
-		return true // so much log would have replaced the events, if its entries made any
+	case s.uncovered(entries) >= late.dueAt+min(late.history.Live(), s.lateLog):
+		// Entries that make events add at least their own size to the live history, until they replace its
+		// oldest events. So this log makes few events, or a start has no memory for a longer one.
+		return true
 	default:
 		return late.history.Pinned() > late.weight
 	}

@@ -141,15 +141,21 @@ func littleMemory(p *simPlan) {
 	p.history, p.snapshotCount, p.logMemory, p.lateLog = 1000, 10_000, 40*200, 35*200
 }
 
-// The snapshot was due long before the log reached its memory, and nothing replaces its events.
+// The snapshot was due long before the log reached its memory. The log may grow with the live history,
+// because an earlier snapshot would repeat the values of a history that is still filling.
 func TestLateSnapshotWaitsForAtMostOneHistoryOfLog(t *testing.T) {
 	withLateSnapshot(t, func(p *simPlan) { p.history = 1000 }, func(s *simulation, lead, _ *simMember) {
 		late := lead.node.snaps.late.Load()
-		lead.node.snaps.lastLog.Add(-late.weight * 9 / 10) // stands for entries that make no event
-		s.within(time.Second, "a write succeeds", lead.tryWrite(0, time.Second))
-		s.never(time.Second, "it is written early", func() bool { return lead.writtenSnapshot() > 0 })
-		lead.node.snaps.lastLog.Add(-late.weight / 10)
-		s.within(time.Second, "a write succeeds", lead.tryWrite(0, time.Second))
+		write := func(logBytes int64) {
+			lead.node.snaps.lastLog.Add(-logBytes)
+			s.within(time.Second, "a write succeeds", lead.tryWrite(0, time.Second))
+		}
+		write(late.weight)
+		for range 10 {
+			write(eventBytes)
+		}
+		s.never(time.Second, "it is written while the history fills", func() bool { return lead.writtenSnapshot() > 0 })
+		write(2 * eventBytes)
 		s.within(time.Second, "it is written", func() bool { return lead.writtenSnapshot() == late.job.meta.Index })
 	})
 }

@@ -188,6 +188,11 @@ func (i ledgerImage) Trim() (left int64) {
 	return int64(max(0, i.state.Count-forgotten)) * eventBytes
 }
 
+// Live implements History.
+func (i ledgerImage) Live() int64 {
+	return int64(min(i.live.published.Count, i.live.m.s.plan.history)) * eventBytes
+}
+
 // Pinned implements History. A published level stands for the deletion of a large directory.
 func (i ledgerImage) Pinned() int64 {
 	if maps.Equal(i.state.Levels, i.live.published.Levels) {

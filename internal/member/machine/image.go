@@ -30,6 +30,9 @@ func (i treeImage) Trim() (left int64) {
 	return i.DropEventsBefore(oldest)
 }
 
+// Live implements raft.History.
+func (i treeImage) Live() int64 { return i.live.Hub().Bytes() }
+
 // Pinned implements raft.History.
 func (i treeImage) Pinned() int64 { return i.Image.Pinned(i.live.View()) }
 

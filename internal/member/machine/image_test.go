@@ -36,6 +36,9 @@ func TestTrimmedImageAndTheLogGiveTheWholeHistory(t *testing.T) {
 		if left, want := image.(raft.History).Trim(), whole/1000*int64(1000-later); left != want {
 			t.Errorf("after %d writes, %d of %d bytes are left, want %d", later, left, whole, want)
 		}
+		if live := image.(raft.History).Live(); live != whole {
+			t.Errorf("after %d writes, the live history has %d bytes, want %d", later, live, whole)
+		}
 		trimmed := bytesOf(t, image)
 		if events := bytes.Count(trimmed, []byte(`"action"`)); events != 1000-later {
 			t.Errorf("after %d writes, the snapshot has %d events", later, events)
