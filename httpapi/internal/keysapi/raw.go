@@ -1,6 +1,8 @@
 package keysapi
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -30,6 +32,9 @@ func (q *request) readRawRequest() (value string, err error) {
 		return "", checkRawNames(r, rawReadParameters)
 	}
 	value, err = q.form.ReadDecoded(q.w, r, q.BodyBytes)
+	if e, ok := errors.AsType[*store.Error](err); ok && e.Cause == parse.ErrTooLong.Error() { // only etcd's routes need its bare words
+		e.Cause += fmt.Sprintf(": a value may have at most %d bytes (--max-body-bytes)", q.BodyBytes)
+	}
 	if err != nil {
 		return "", err
 	}

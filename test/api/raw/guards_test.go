@@ -81,8 +81,8 @@ func TestBothRoutesHaveTheSameGuards(t *testing.T) {
 		"quota and sizes": {
 			args: []string{"--quota-v2-bytes=150000", "--max-body-bytes=110000"},
 			cases: []guardCase{
-				{"", "", "PUT /a " + large + large, 400, "too large"},
-				{"", "Transfer-Encoding: chunked", "PUT /a " + large + large, 400, "too large"},
+				{"", "", "PUT /a " + large + large, 400, "too large: a value may have at most 110000 bytes (--max-body-bytes)"},
+				{"", "Transfer-Encoding: chunked", "PUT /a " + large + large, 400, "too large: a value may have at most 110000 bytes (--max-body-bytes)"},
 				{"", "", "PUT " + strings.Repeat("/a", 5000) + " 1", 400, "too deep"},
 				{"", "", "GET " + strings.Repeat("/a", 5000) + "?wait=true", 400, "too deep"},
 				{"", "", "PUT /a " + large, 201, ""},
