@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 
@@ -129,13 +130,14 @@ func reportRoutes(s Server, o Options, g *gate.Gate) []route {
 
 // processRoutes concern the program itself: its version, its web page and its debugging aids.
 func processRoutes(s Server, o Options) []route {
+	ui := cmp.Or(o.Page, o.Overview)
 	debug := &admin.Debug{EngineStatus: o.EngineStatus, SetLogLevel: o.SetLogLevel, Logger: o.Logger}
 	return []route{
 		{path: "/version", name: "version", handler: allow(admin.Version(s, o.V3), "GET"),
 			class: access.Public, read: access.Cheap, change: access.Cheap},
 		{path: "/openapi.yaml", handler: allow(serveOpenAPI, "GET", "HEAD"),
 			class: access.Public, read: access.Cheap, change: access.Cheap},
-		{path: "/ui/*", name: "ui", handler: allow(optional(o.Page), "GET", "HEAD"), off: o.Page == nil,
+		{path: "/ui/*", name: "ui", handler: allow(optional(ui), "GET", "HEAD"), off: ui == nil,
 			class: access.Public, read: access.Cheap, change: access.Cheap},
 		{path: "/ui", handler: redirectToPage(http.StatusMovedPermanently), off: o.Page == nil,
 			class: access.Public, read: access.Cheap, change: access.Cheap},

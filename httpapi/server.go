@@ -135,6 +135,8 @@ type Options struct {
 	Self *Self
 	// Page is served below /ui/; nil: nothing is.
 	Page http.Handler
+	// Overview is served below /ui/ if there is no Page, and no browser is sent there; nil: nothing is.
+	Overview http.Handler
 	// V3 returns the version that /version names while etcd's v3 API is served beside this one, and "" otherwise; nil: it never is.
 	V3 func() string
 	// OpenV3 makes the v3 API ready, so that directories can be shared with it; the error is an *outcome.Error. nil: /v2/shares is not served.

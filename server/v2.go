@@ -33,7 +33,9 @@ func (p *parts) v2API() http.Handler {
 	if cfg.Self.On {
 		o.Self = &httpapi.Self{TrustedProxies: cfg.Self.TrustedProxies}
 	}
-	if cfg.UI != "off" {
+	if cfg.UI == "off" {
+		o.Overview = ui.OnlyCluster(p.status)
+	} else {
 		o.Page = ui.Handler(ui.Options{ReadOnly: cfg.UI == "readonly", V3: p.v3Keys, Guards: p.guards}, p.status)
 	}
 	leaders := leaderless.New(m.WatchLeader, leaderPatience*cfg.Election)

@@ -90,6 +90,13 @@ func Handler(o Options, cluster http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { loaded().ServeHTTP(w, r) })
 }
 
+// OnlyCluster serves nothing of the page but how the members are, which `pando status` asks too.
+func OnlyCluster(cluster http.Handler) http.Handler {
+	only := http.NewServeMux()
+	only.Handle(Route+clusterFile, cluster)
+	return only
+}
+
 // load prepares the files that are built in.
 func load(o Options, cluster http.Handler) *handler {
 	h := &handler{files: map[string]*file{}, options: o, cluster: cluster}

@@ -107,16 +107,17 @@ func TestStatusOfWrongAddressesAndAMovedDirectory(t *testing.T) {
 	must.Succeed(t, os.Rename(s.Dir+".moved", s.Dir))
 }
 
-// Without the page, only a member's metrics tell a hidden peer from a dead peer.
-func TestStatusWithoutThePageBehindAMappedPort(t *testing.T) {
+// Without the overview, only a member's metrics tell a hidden peer from a dead peer.
+func TestStatusWithoutTheOverviewBehindAMappedPort(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Options{Size: 3})
 	all := c.Members()
 	for _, m := range all {
-		m.Launch("--ui", "off", "--advertise-client-urls", "http://"+server.FreeAddr(t))
+		m.Launch("--advertise-client-urls", "http://"+server.FreeAddr(t))
 	}
-	awaitStatus(t, all[0].Endpoint, "No problems", "3 of 3 members", "Note: The health of m2 is unknown",
+	gateway := hideOverview(t, all[0].Process())
+	awaitStatus(t, gateway, "No problems", "3 of 3 members", "Note: The health of m2 is unknown",
 		`m0 +- +leader|m2 +- +voter`)
 	all[2].Kill()
-	awaitStatus(t, all[0].Endpoint, "\nm2 cannot be reached", "2 of 3 members")
+	awaitStatus(t, gateway, "\nm2 cannot be reached", "2 of 3 members")
 }

@@ -47,7 +47,7 @@ func showStatus(ctx context.Context, s *session.Session, since string) error {
 		return cmp.Or(err, s.Show(statusReport{&unknown, []warnings.Entry{}, []audit.Gap{}}, func() {}))
 	}
 	if cluster.Self == "" {
-		s.Warn("the server is etcd, has --ui off or needs a longer --timeout, so disks, backups, clocks and sites are not checked")
+		s.Warn("the server is etcd, hides /ui/cluster.json or needs a longer --timeout, so disks, backups, clocks and sites are not checked")
 	}
 	err = s.Show(statusReport{cluster, timeline.Recent, timeline.Gaps}, func() {
 		printStatusTable(s.Console, cluster)

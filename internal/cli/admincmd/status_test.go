@@ -58,10 +58,21 @@ func TestStatusNeedsNoLogin(t *testing.T) {
 		"cannot use the endpoint", "connection refused")
 }
 
-func TestStatusWithoutThePage(t *testing.T) {
+// hideOverview returns an endpoint that passes on everything but the overview, as a gateway may.
+func hideOverview(t *testing.T, s *server.Server) string {
+	return clitest.Intercepting(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+		hidden := r.URL.Path == "/ui/cluster.json"
+		if hidden {
+			http.NotFound(w, r)
+		}
+		return hidden
+	})
+}
+
+func TestStatusWithoutTheOverview(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Client: server.FreeAddr(t), Args: []string{"--ui", "off"}})
-	awaitStatus(t, s.Endpoint, `leader +1\.`, "are not checked", "No problems")
+	s := server.Start(t, server.Options{Args: []string{"--advertise-client-urls", "http://" + server.FreeAddr(t)}})
+	awaitStatus(t, hideOverview(t, s), `leader +1\.`, "are not checked", "No problems")
 }
 
 // The first member runs the last release.

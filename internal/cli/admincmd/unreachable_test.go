@@ -111,10 +111,11 @@ func TestStatusPrintsEqualAdviceOnce(t *testing.T) {
 		`(Note: This client cannot reach m. at .*refused.*\n){2}  .*--listen-client-urls`)
 }
 
+// The report does not depend on the web page.
 func TestStatusQuotesWhyBackupsFail(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir() + "/backups"
-	s := server.Start(t, server.Options{Args: []string{"--backup-dir", dir, "--backup-every", "1s"}})
+	s := server.Start(t, server.Options{Args: []string{"--backup-dir", dir, "--backup-every", "1s", "--ui", "off"}})
 	server.Eventually(t, "a file in place of the directory", func() error {
 		return errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600))
 	})

@@ -49,7 +49,7 @@ type visit struct {
 }
 
 // Take returns the overview of the member that knows best, completed by what the others say. etcd and
-// a Pando with --ui off have no overview. Take then learns less, and leaves Self empty. The end of ctx is
+// some gateways serve no overview. Take then learns less, and leaves Self empty. The end of ctx is
 // no error once the endpoints have responded, because a firewall may hide the advertised URLs.
 // With noSync, Take tries those URLs only if an endpoint has no overview.
 func Take(ctx context.Context, cfg client.Config, noSync bool) (*overview.Cluster, error) {
