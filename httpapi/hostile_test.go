@@ -15,6 +15,7 @@ import (
 	"pando/internal/network/httpconn"
 	"pando/store"
 	"pando/test/harness/apitest"
+	"pando/test/harness/server"
 )
 
 func TestADeepPathIsRefused(t *testing.T) {
@@ -115,21 +116,16 @@ func TestAnAnnouncedGigabyteTakesNoMemory(t *testing.T) {
 
 func TestBodiesShareABudget(t *testing.T) {
 	g := apitest.NewRig(t, httpapi.Options{})
-	httpapi.KeysOf(g.Handler).Bodies.Limit = 100 << 10
+	bodies := httpapi.KeysOf(g.Handler).Bodies
+	bodies.Limit = 200 << 10 // for one body, and not for two
 	addr := g.Listen(t)
 	half := strings.Repeat("v", 60<<10) // a whole one fits into the sockets: it may be refused before it has been sent
 	head := fmt.Sprintf("PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\nContent-Type: %s\r\n\r\n", 2*len(half), parse.FormType)
-	holder := apitest.Dial(t, addr)
-	holder.Send(head + half)
+	apitest.Dial(t, addr).Send(head + half)
+	server.Until(t, "the first body has its memory", func() bool { return bodies.Used() > 0 })
 	other := apitest.Dial(t, addr)
 	other.Send(head + half + half)
-	resp := other.Answer("PUT")
-	if resp.StatusCode != 503 {
-		// The other one was first.
-		holder.Send(half)
-		resp = holder.Answer("PUT")
-	}
-	apitest.CheckRefused(t, resp, 503, 300, "etcdserver: too many requests")
+	apitest.CheckRefused(t, other.Answer("PUT"), 503, 300, "etcdserver: too many requests")
 	if w := g.Request("PUT", "/v2/keys/small", "value=x"); w.Code != 201 {
 		t.Error("a small body needs no budget:", w.Code)
 	}
@@ -175,7 +171,7 @@ func TestTxnBeyondTheBudgetWritesNothing(t *testing.T) {
 	g := apitest.NewRig(t, httpapi.Options{})
 	httpapi.KeysOf(g.Handler).Bodies.Limit = wire.ChunkSize
 	w := g.Request("POST", wire.TxnRoute, `{"ops":[{"method":"PUT","key":"a","value":"`+strings.Repeat("x", 2*wire.ChunkSize)+`"}]}`)
-	if w.Code != 503 || g.View().Index != 3 {
+	if w.Code != 400 || !strings.Contains(w.Body.String(), "--memory-limit") || g.View().Index != 3 {
 		t.Error(w.Code, g.View().Index)
 	}
 }

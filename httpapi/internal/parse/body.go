@@ -42,8 +42,12 @@ type body struct {
 	r *http.Request
 }
 
-// Reserve reserves n more bytes.
+// Reserve reserves n more bytes. It asks for a retry only if the body would fit without other requests.
 func (b *body) Reserve(n int64) error {
+	if b.reserved+n > b.budget.Limit {
+		return invalidForm(fmt.Sprintf("%s: the request needs more than the %d bytes that this server has for request bodies, "+
+			"which a low memory limit reduces (--memory-limit)", causeTooLarge, b.budget.Limit))
+	}
 	if !b.budget.Take(n) {
 		return tooMany()
 	}

@@ -269,6 +269,10 @@ func TestPackedAndMultipartFormsAreBounded(t *testing.T) {
 	multi, multiBody := parts(t, "value", strings.Repeat("v", longest/2), "other", strings.Repeat("o", longest/3))
 	g := newFormRig(t)
 	budget := g.bodies
+	beyond := func(limit int) string {
+		return fmt.Sprintf("http: POST too large: the request needs more than the %d bytes that this server has for request bodies, "+
+			"which a low memory limit reduces (--memory-limit)", limit)
+	}
 	for _, c := range []struct {
 		fields map[string]string
 		body   string
@@ -278,9 +282,9 @@ func TestPackedAndMultipartFormsAreBounded(t *testing.T) {
 	}{
 		{coded, exact, plenty, 201, ""},
 		{coded, over, plenty, 400, parse.CauseTooLarge},
-		{coded, exact, int64(longest) / 2, 503, wire.CauseTooMany},
+		{coded, exact, int64(longest) / 2, 400, beyond(longest / 2)},
 		{multi, multiBody, plenty, 200, ""},
-		{multi, multiBody, int64(len(multiBody)), 503, wire.CauseTooMany},
+		{multi, multiBody, int64(len(multiBody)), 400, beyond(len(multiBody))},
 		{nil, strings.Repeat("v", longest+1), plenty, 400, parse.CauseTooLarge},
 	} {
 		budget.Limit = c.limit
