@@ -60,6 +60,9 @@ func StartsOldRules(c *store.Command) bool {
 	return level > store.LevelEtcd && level < store.LevelChecked
 }
 
+// LevelOfAbsent stands in the record of a member that has never started.
+const LevelOfAbsent = store.LevelChecked
+
 // Abilities are what the member records allow.
 type Abilities struct {
 	records interface {

@@ -174,13 +174,13 @@ func (g *Gate) awaitCapable(ctx context.Context) error {
 // connected one may be an etcd, and is about to say so. What fails is left to the next call.
 //
 // A placeholder says that only Pando can start in that place: an etcd is sent no entries (see package
-// peerconn). Its level takes no ability from the cluster.
+// peerconn).
 func (g *Gate) reserveAbsent(ctx context.Context) {
 	for _, m := range g.m.View().Members() {
 		if m.Started() || compat.IsPando(m) || m.ID == g.m.MemberID() || g.links.Active(m.ID) {
 			continue
 		}
-		placeholder := store.Attributes{Pando: store.LevelChecked}.Publish(m.ID)
+		placeholder := store.Attributes{Pando: compat.LevelOfAbsent}.Publish(m.ID)
 		placeholder.PrevExist = new(false)
 		result, err := g.m.Do(ctx, placeholder)
 		switch {

@@ -133,7 +133,7 @@ func TestStepsSurviveKills(t *testing.T) {
 	awaitEqual(t, c, many+8)
 }
 
-// A member that has never started has a placeholder, which takes no ability from the cluster.
+// A member that has never started has a placeholder, which allows all that shares need.
 func TestWithAMemberThatHasNeverStarted(t *testing.T) {
 	c := cluster.New(t, cluster.Options{Size: 3, Binary: cluster.Chosen(t)})
 	late, current := c.Members()[0], c.Members()[1]
