@@ -3,6 +3,7 @@
 package raw
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -81,8 +82,8 @@ func TestBothRoutesHaveTheSameGuards(t *testing.T) {
 		"quota and sizes": {
 			args: []string{"--quota-v2-bytes=150000", "--max-body-bytes=110000"},
 			cases: []guardCase{
-				{"", "", "PUT /a " + large + large, 400, "too large: a value may have at most 110000 bytes (--max-body-bytes)"},
-				{"", "Transfer-Encoding: chunked", "PUT /a " + large + large, 400, "too large: a value may have at most 110000 bytes (--max-body-bytes)"},
+				{"", "", "PUT /a " + large + large, 400, "too large"},
+				{"", "Transfer-Encoding: chunked", "PUT /a " + large + large, 400, "too large"},
 				{"", "", "PUT " + strings.Repeat("/a", 5000) + " 1", 400, "too deep"},
 				{"", "", "GET " + strings.Repeat("/a", 5000) + "?wait=true", 400, "too deep"},
 				{"", "", "PUT /a " + large, 201, ""},
@@ -199,5 +200,19 @@ func TestAWaitInAShare(t *testing.T) {
 	stranger(401)
 	if a := admin(200); a.body != "by v3" {
 		t.Error(a)
+	}
+}
+
+func TestTooLargeValueNamesTheLimit(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--memory-limit=40"}})
+	for size, limit := range map[int]string{4_300_000: "4194304 bytes.*--memory-limit", 11_000_000: "10485760 bytes.*--max-body-bytes"} {
+		_, err := server.FetchOK(server.HTTPClient(nil), "PUT", s.Endpoint+"/v2/raw/k", strings.Repeat("v", size))
+		if err == nil || !regexp.MustCompile(`"errorCode":210,.*`+limit).MatchString(err.Error()) {
+			t.Errorf("%d bytes: %v; want error 210 with %s", size, err, limit)
+		}
+	}
+	if a := server.Do(t, s.Endpoint, "GET", "/v2/keys/k"); a.OK() {
+		t.Error("the key was written")
 	}
 }
