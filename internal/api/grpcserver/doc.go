@@ -9,6 +9,17 @@
 // (Server.ServeHTTP), and from within the process (Server.Inside). A JSON gateway uses the last
 // way, and has its calls charged to its own client with Server.Relay.
 //
+// Four more rules bound what a connection can make the server hold:
+//
+//   - While clients hold 96 MiB or more, responses of 4 MiB or more are built one at a time. A call
+//     that has waited two seconds for its turn continues anyway.
+//   - The server stops reading from a connection that has 100 unread replies to malformed calls or
+//     SETTINGS frames. A correct call never stops the reading, because its client could then stop
+//     reading too. Metadata of over 8 KiB is charged until the call's reply has left the queue.
+//   - A cancelled call counts as a stream until its first response has left the queue. A client may
+//     cancel all its open calls at once. If 250 more pile up behind them, new calls get Unavailable.
+//   - A connection is closed if its client sends 32 MiB between two writes of the server.
+//
 // # Files
 //
 //	server.go   the server, and the wrappers around each method
