@@ -83,6 +83,7 @@ func TestNotesAreOneSection(t *testing.T) {
 }
 
 // TestGuideFindsTheNewestRelease: the clone is older than the release, and the next work has begun.
+// That work has removed an earlier release's section.
 func TestGuideFindsTheNewestRelease(t *testing.T) {
 	out, err := inDatedRepository(t, `
 		release=$(git rev-parse HEAD)
@@ -90,6 +91,7 @@ func TestGuideFindsTheNewestRelease(t *testing.T) {
 		git clone -q . .git/clone
 		git reset -q --hard "$release"
 		edit 's/^# Changelog/## 2.2.0 - unreleased/' CHANGELOG.md
+		edit '/^## 2.0.0/d' CHANGELOG.md
 		cd .git/clone
 		`+manual.Block(t, "newest-release")+`
 		test "$(git rev-parse HEAD)" = "$release"`)
