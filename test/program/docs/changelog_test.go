@@ -11,7 +11,7 @@ func TestChangelogIsServedWithTheManual(t *testing.T) {
 	manual := server.Start(t, server.Options{}).Endpoint + "/ui/manual/"
 	for page, links := range map[string][]string{
 		"reference/older-versions.md": {`href="../CHANGELOG.md"`},
-		"CHANGELOG.md":                {`id="coming-from-111"`, `href="reference/older-versions.md#after-transactions"`},
+		"CHANGELOG.md":                {`id="coming-from-114"`, `href="reference/older-versions.md#after-transactions"`},
 	} {
 		text := server.Get(t, manual+page)
 		for _, link := range links {
