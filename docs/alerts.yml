@@ -188,7 +188,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} fails {{ $value | humanizePercentage }} of the v3 requests."
-          description: "The label grpc_code of grpc_server_handled_total shows the error. Unavailable usually means that there is no leader. If the error says 'has not read the responses to its cancelled calls', that client's connection is overloaded (docs/dev/budget.md). ResourceExhausted means that a limit (docs/reference/limits.md#one-budget-for-all-clients) or the v3 quota was reached."
+          description: "The label grpc_code of grpc_server_handled_total shows the error. Unavailable usually means that there is no leader. If the error says 'has not read the responses to its cancelled calls', that client's connection is overloaded. ResourceExhausted means that a limit (docs/reference/limits.md#one-budget-for-all-clients) or the v3 quota was reached."
       - alert: PandoClockDiffers
         expr: abs(pando_clock_difference_seconds{job="pando"}) > 1
         for: 5m
