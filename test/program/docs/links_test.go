@@ -96,19 +96,25 @@ func TestContents(t *testing.T) {
 	}
 }
 
-// The changelog names each release with its commit. The tests have the data of each release, and run
-// the last one.
+// The changelog names each release with its commit, in a section or in the table of earlier releases.
+// The tests have the data of exactly those releases, and run the last one.
 func TestEachReleaseOfTheChangelogIsTested(t *testing.T) {
+	const (
+		section = "## (\\S+) - [\\d-]+\n\nThis release is commit `[0-9a-f]{8,}`"
+		row     = "\\| ([\\d.]+) \\| `[0-9a-f]{8,}` \\|"
+	)
+	release := regexp.MustCompile("(?m)^(?:" + section + "|" + row + ")")
 	var released []string
-	heading := regexp.MustCompile("(?m)^## (\\S+) - [\\d-]+\n\n(?:This release is commit `(\\w+)`)?")
-	for _, m := range heading.FindAllStringSubmatch(readPage(t, "CHANGELOG.md"), -1) {
-		if m[1] == config.Version {
-			continue
+	want := []string{fixtures.OfPando("devel")} // the build before 1.0.0
+	for _, m := range release.FindAllStringSubmatch(readPage(t, "CHANGELOG.md"), -1) {
+		if version := m[1] + m[2]; version != config.Version {
+			released = append(released, version)
+			want = append(want, fixtures.OfPando(version))
 		}
-		released = append(released, m[1])
-		if m[2] == "" || !slices.Contains(fixtures.EveryPando(t), fixtures.OfPando(m[1])) {
-			t.Errorf("%s has the commit %q, and needs a commit and a fixture", m[1], m[2])
-		}
+	}
+	slices.Sort(want)
+	if got := fixtures.EveryPando(t); !slices.Equal(got, want) {
+		t.Errorf("the fixtures are %q, but the changelog's releases with a commit need %q", got, want)
 	}
 	if len(released) == 0 || released[0] != server.LastVersion() {
 		t.Errorf("the changelog has %q, and the tests take %s for the last release", released, server.LastVersion())
