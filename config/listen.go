@@ -1,10 +1,6 @@
 package config
 
-import (
-	"flag"
-	"net/netip"
-	"slices"
-)
+import "flag"
 
 // listenFlags are those that etcd 3.x has about where and how to listen.
 func (f *flags) listenFlags(s *flag.FlagSet) {
@@ -45,21 +41,6 @@ func (f *flags) httpURLs() (rpc []Listen) {
 	f.listenClient = f.listenHTTP
 	f.from["listen-client-urls"] = f.from["listen-client-http-urls"]
 	return rpc
-}
-
-// HTTPElsewhere reports whether a URL that serves only gRPC has no URL for HTTP beside it, with the same
-// scheme and host. The clients of that URL may have no access to the v2 API.
-func (c *Config) HTTPElsewhere() bool {
-	return slices.ContainsFunc(c.ListenClient, func(rpc Listen) bool {
-		return rpc.OnlyRPC && rpc.File == "" && !slices.ContainsFunc(c.ListenClient, rpc.sharesHostWithHTTP)
-	})
-}
-
-func (l Listen) sharesHostWithHTTP(other Listen) bool {
-	ours, theirs := mustParse(l.URL), mustParse(other.URL)
-	address, _ := netip.ParseAddr(theirs.Hostname()) // a name is not the wildcard
-	sameHost := address.IsUnspecified() || theirs.Hostname() == ours.Hostname()
-	return !other.OnlyRPC && theirs.Scheme == ours.Scheme && sameHost
 }
 
 // sockets fills in where metrics are served, and the options of all sockets.

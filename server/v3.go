@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"pando/config"
@@ -60,7 +61,8 @@ func (p *parts) buildV3() {
 		Comparison: p.checker.V3(), Etcd3: p.etcds,
 		Guard: p.guard, Budget: p.budget, Clients: p.clients, Audit: m.Audit,
 		Observer: m.Metrics, Slow: cfg.SlowRequest, Tracer: p.tracer, Logger: p.options.Logger.Named(logV3),
-		Backup: m.Image, RemoteBackups: cfg.RemoteBackups, HTTPElsewhere: cfg.HTTPElsewhere(),
+		Backup: m.Image, RemoteBackups: cfg.RemoteBackups,
+		HTTPElsewhere: slices.ContainsFunc(cfg.ListenClient, func(l config.Listen) bool { return l.OnlyRPC }),
 		Dismiss: func(ctx context.Context, name string, deleteUser func(context.Context) error) error {
 			return p.auth.Dismiss.Run(ctx, name, deleteUser) // which is set later, because it needs these services
 		},

@@ -20,7 +20,7 @@ func TestAppendixIsFoundOnlyBehindTheDatabase(t *testing.T) {
 		stream, err := snapshot.NewStream(snapshot.Meta{Index: 7, Term: 2}, text(strings.Repeat("x", length)))
 		must.Succeed(t, err)
 		const pages = 4096
-		file, appendix := bytes.NewBuffer(make([]byte, pages)), snapshot.Appendix{Stream: stream}
+		file, appendix := bytes.NewBuffer(make([]byte, pages)), snapshot.Appendix{Stream: stream, Optional: length%2 == 0}
 		n, err := appendix.WriteTo(file)
 		size := int64(file.Len())
 		if err != nil || n != appendix.Size() || size != pages+n || size%snapshot.Sector != 0 {
@@ -36,6 +36,9 @@ func TestAppendixIsFoundOnlyBehindTheDatabase(t *testing.T) {
 		for databaseEnd, want := range map[int64]bool{0: false, pages: true, 10 * pages: true, size: false} {
 			if has, err := snapshot.HasAppendix(r, databaseEnd); has != want || err != nil {
 				t.Fatalf("an appendix at offset %d: %t, %v", databaseEnd, has, err)
+			}
+			if has, err := snapshot.HasEssentialAppendix(r, databaseEnd); has != (want && !appendix.Optional) || err != nil {
+				t.Fatalf("an essential appendix at offset %d: %t, %v", databaseEnd, has, err)
 			}
 		}
 		if _, err := snapshot.OpenAppendix(r, size-stream.Size(), size); err == nil {

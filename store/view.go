@@ -84,6 +84,22 @@ func (v *View) CountAuthLookup() { v.stats.count(opGet, v.authKnown) }
 // KeySpace is the size of what is below the root of the keys: files, directories, hidden ones too.
 func (v *View) KeySpace() tree.Size { return v.root.Child(keysPrefix[1:]).Below() }
 
+// HasKeys reports whether a directory has a key at any depth. Empty directories do not count, because
+// `pando lock` leaves one.
+func (v *View) HasKeys(path string) bool {
+	dir, missing := v.Lookup(path)
+	return missing == nil && hasKeys(dir)
+}
+
+func hasKeys(dir *tree.Node) bool {
+	for child := range dir.Children() {
+		if !child.Dir() || hasKeys(child) {
+			return true
+		}
+	}
+	return false
+}
+
 // Members lists the members in the order of their IDs. The caller may change the slice, but not what is in it.
 func (v *View) Members() []Member { return slices.Clone(v.cluster.members) }
 

@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"maps"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -102,4 +103,45 @@ func TestEtcdRestoresASnapshotOfBothAPIs(t *testing.T) {
 	pando(t, "restore", o.Dir, "--data-dir", newPath(t))
 	o.Binary = ""
 	want.servedBy(t, o)
+}
+
+// Without v2 keys, etcd's tools can restore a snapshot for Pando, unless that would open the v2 API.
+func TestEtcdRestoresASnapshotWithOnlyV2Users(t *testing.T) {
+	need.Long(t)
+	need.Test(t, need.Program("etcdctl"))
+	t.Parallel()
+	for name, c := range map[string]struct {
+		v2Passwords, v3Passwords bool
+		args                     []string
+		refused                  bool
+	}{
+		"a leftover user":        {args: []string{"--enable-v2"}},
+		"passwords in both APIs": {v2Passwords: true, v3Passwords: true},
+		"v2 is always on":        {v2Passwords: true, v3Passwords: true, args: []string{"--enable-v2"}, refused: true},
+		"passwords only in v2":   {v2Passwords: true, refused: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, ctx, file := server.Start(t, server.Options{Args: append(c.args, "--bcrypt-cost=4")}), t.Context(), newPath(t)
+			v2, v3 := clitest.ClientOf(t, s), content.Connect(t, s.Endpoint)
+			must.Succeed(t, errOf(v3.UserAdd(ctx, "root", "pw")), errOf(v3.UserGrantRole(ctx, "root", "root")), v2.AddUser(ctx, "root", "pw"))
+			if c.v2Passwords {
+				must.Succeed(t, v2.EnableAuth(ctx))
+			}
+			if c.v3Passwords {
+				server.RealEtcdctl(t, "3", "--endpoints", s.Endpoint, "--user=root:pw", "auth", "enable")
+			}
+			must.Output(t, server.Etcdctl(t, "--endpoints", s.Endpoint, "--user=root:pw", "snapshot", "save", file))
+			o := server.Options{Dir: newPath(t), Peer: server.FreeAddr(t), Args: c.args}
+			server.RealEtcdctl(t, "3", "snapshot", "restore", file, "--data-dir", o.Dir,
+				"--initial-cluster", "default=http://"+o.Peer, "--initial-advertise-peer-urls", "http://"+o.Peer)
+			if c.refused {
+				server.Launch(t, o).Exits(t, 1, "pando restore FILE")
+				return
+			}
+			_, err := server.FetchOK(http.DefaultClient, "GET", server.Start(t, o).Endpoint+"/v2/keys/", "")
+			if (err != nil) != c.v2Passwords {
+				t.Errorf("a v2 request without a login: %v", err)
+			}
+		})
+	}
 }

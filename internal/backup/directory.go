@@ -42,14 +42,14 @@ func (d Directory) Copy(to Directory) error {
 	return err
 }
 
-// RefuseHalfRestored refuses a directory that etcd's tools have restored from a snapshot of both APIs,
-// because they keep only v3. Once etcd has served the directory, it may have the only copy of newer keys.
+// RefuseHalfRestored refuses a directory that etcd's tools have restored from a snapshot with v2 keys or
+// passwords, because they keep only v3. Once etcd has served the directory, it may have the only copy of newer keys.
 func (d Directory) RefuseHalfRestored() error {
-	if !d.neverHadLeader() || !hasAppendix(datadir.InMember(d.DataDir, datadir.Snap, datadir.Database)) {
+	if !d.neverHadLeader() || !hasEssentialAppendix(datadir.InMember(d.DataDir, datadir.Snap, datadir.Database)) {
 		return nil
 	}
 	return &Refusal{
-		Problem: "etcd's tools have restored the data from a snapshot that has v2 keys or users too, and have left those out",
+		Problem: "etcd's tools have restored the data from a snapshot that has v2 keys or passwords too, and have left those out",
 		Remedy:  "Restore the snapshot into an empty directory with `pando restore FILE --data-dir DIR`",
 	}
 }

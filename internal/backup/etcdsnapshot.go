@@ -155,10 +155,10 @@ func (r *Restore) readEtcds(file *os.File, size int64, s *store.Store) (source, 
 	if half == nil {
 		m := makeV2Half(s, found)
 		r.warnOfMissingV2(leftOut, found.AuthEnabled)
-		return source{meta: m, database: copyDatabase(file.Name(), found.Bytes, m), lacksV2: true}, nil
+		return source{meta: m, database: copyDatabase(file.Name(), found.Bytes, m), ofEtcdctl: true, lacksV2: true}, nil
 	}
 	loaded, err := loadV2Half(half, half.Size(), s)
-	src := source{meta: loaded.Meta}
+	src := source{meta: loaded.Meta, ofEtcdctl: true}
 	if s.HasV3() { // otherwise the database is only there for etcd's tools
 		src.database = copyDatabase(file.Name(), found.Bytes, loaded.Meta)
 	}
@@ -203,13 +203,13 @@ func copyDatabase(name string, size int64, m snapshot.Meta) func(file string) er
 	}
 }
 
-// hasAppendix reports whether the v2 half of a snapshot follows a server's database, as it does when
-// etcd's tools have restored that snapshot. A database that cannot be read has none.
-func hasAppendix(database string) (has bool) {
+// hasEssentialAppendix reports whether a server's database is followed by the essential v2 half of a
+// snapshot, as it is when etcd's tools have restored that snapshot. A database that cannot be read has none.
+func hasEssentialAppendix(database string) (has bool) {
 	found, err := v3db.Survey(database, func(string, int) {})
 	if err == nil {
 		err = withFile(database, func(file *os.File, _ int64) (err error) {
-			has, err = snapshot.HasAppendix(file, found.Bytes)
+			has, err = snapshot.HasEssentialAppendix(file, found.Bytes)
 			return err
 		})
 	}

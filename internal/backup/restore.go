@@ -41,8 +41,8 @@ type Restore struct {
 	// old event would pass the jump without an error.
 	// The revision of the v3 API jumps as far, and earlier ones count as compacted.
 	Bump uint64
-	// BumpByDefault sets Bump to DefaultBump if File has a v2 half. Any other file keeps its revision,
-	// as with etcd's tools, so that hashes can be compared after a move.
+	// BumpByDefault sets Bump to DefaultBump, except for a file of `etcdctl snapshot save` whose keys are
+	// all in v3. That file keeps its revision, as with etcd's tools, so that hashes can be compared after a move.
 	BumpByDefault bool
 	// BumpRevision is how far the revision alone jumps, in place of Bump. As in etcdutl it goes together
 	// with MarkCompacted, by which the user confirms that earlier revisions cannot be read any more.
@@ -59,8 +59,8 @@ type source struct {
 	meta snapshot.Meta
 	// database writes the v3 half to a file, durably except for its name. It is nil if there is none.
 	database func(file string) error
-	// lacksV2 is true of a file of `etcdctl snapshot save` that has no v2 half.
-	lacksV2 bool
+	// ofEtcdctl is true of a file of `etcdctl snapshot save`, and lacksV2 if that file has no v2 half.
+	ofEtcdctl, lacksV2 bool
 }
 
 // DefaultBump is more than most clusters write between two backups. It still leaves room for twenty
@@ -149,9 +149,10 @@ func (r *Restore) restore(file string) error {
 	if err != nil {
 		return r.about(err)
 	}
-	raised := r.BumpByDefault && !found.lacksV2
+	s.Publish(found.meta.Index, found.meta.Term)
+	keepsRevision := found.ofEtcdctl && s.HasV3() && !s.View().HasKeys(store.KeysPrefix)
+	raised := r.BumpByDefault && !keepsRevision
 	if raised {
-		s.Publish(found.meta.Index, found.meta.Term)
 		if err := r.checkDefaultBump(&found, s.View().Index); err != nil {
 			return err
 		}

@@ -64,7 +64,7 @@ type Options struct {
 	// RemoteBackups lets any machine get v2's keys in a snapshot while no API has passwords, even
 	// if that machine cannot reach the v2 API.
 	RemoteBackups bool
-	// HTTPElsewhere says that gRPC is served at an address where HTTP, and so the v2 API, is not.
+	// HTTPElsewhere says that gRPC is served on a port where HTTP, and so the v2 API, is not.
 	HTTPElsewhere bool
 
 	// Budget bounds what clients hold, together with those of the v2 API.

@@ -21,7 +21,6 @@ import (
 	"pando/internal/security/budget"
 	"pando/snapshot"
 	"pando/store"
-	"pando/tree"
 )
 
 // quorumPatience is how long a snapshot waits to learn whether this member is up to date.
@@ -43,8 +42,12 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	account := grpcserver.CallOf(ctx).Account()
 	to := &blobs{stream: stream, guard: m.options.Guard, account: account, sum: sha256.New()}
 	send := m.sendDatabase
-	if hasV2Data(m.view()) && !m.hidesV2(ctx) {
+	switch v := m.view(); {
+	case hasV2Data(v) && !m.hidesV2(ctx):
 		send = m.sendBoth
+	case v.HasKeys(store.KeysPrefix) && m.options.Guard.Serves(v, access.WithV2):
+		m.warnSeldom("sending a snapshot without the v2 keys, because its client may have no access to " +
+			"--listen-client-http-urls: set --remote-backups, or save snapshots on this machine")
 	}
 	if err := send(to); err != nil {
 		return asStatus(err)
@@ -93,7 +96,8 @@ func (m *maintenanceServer) sendBoth(to *blobs) error {
 		Abort:    func() { to.account.Cut(tooSlow) },
 	})
 	defer release()
-	appendix := snapshot.Appendix{Stream: whole.Stream}
+	essential := m.view().HasKeys(store.KeysPrefix) || m.options.Guard.NeedsV2Passwords(m.view())
+	appendix := snapshot.Appendix{Stream: whole.Stream, Optional: !essential}
 	to.left = appendix.Size()
 	if whole.Database == nil {
 		err = m.sendDatabase(to)
@@ -108,17 +112,11 @@ func (m *maintenanceServer) sendBoth(to *blobs) error {
 
 // hasV2Data reports whether a restore of the database alone would lose keys, users, roles or shares.
 func hasV2Data(v *store.View) bool {
-	for _, path := range []string{store.KeysPrefix, "/2/users", "/2/roles"} {
-		dir, missing := v.Lookup(path)
-		if missing == nil && hasKeys(dir) {
-			return true
-		}
-	}
-	return len(v.Shares) > 0
+	return v.HasKeys(store.KeysPrefix) || v.HasKeys("/2/users") || v.HasKeys("/2/roles") || len(v.Shares) > 0
 }
 
-// hidesV2 reports whether the caller gets only the database, as from etcd, because it has no other
-// way to the v2 keys: it has no login, the v2 API is closed to it, and /v2/snapshot would refuse it.
+// hidesV2 reports whether the caller gets only the database, as from etcd, because it may have no
+// other way to the v2 keys: it has no login, the v2 API is not on its port, and /v2/snapshot would refuse it.
 func (m *maintenanceServer) hidesV2(ctx context.Context) bool {
 	guard := m.options.Guard
 	reachesV2 := guard.Serves(m.view(), access.WithV2) && !m.options.HTTPElsewhere
@@ -155,17 +153,6 @@ func fromThisMachine(ctx context.Context) bool {
 	}
 	noted := header(machineKey)
 	return len(noted) > 0 && noted[len(noted)-1] == "true"
-}
-
-// hasKeys reports whether a v2 directory has a key at any depth. Empty directories do not count,
-// because `pando lock` leaves one.
-func hasKeys(dir *tree.Node) bool {
-	for child := range dir.Children() {
-		if !child.Dir() || hasKeys(child) {
-			return true
-		}
-	}
-	return false
 }
 
 // catchUp reports whether all acknowledged writes have been applied here, after a short wait.

@@ -89,6 +89,12 @@ func (g *Guard) Inherit(member uint64) []Restriction {
 	return all
 }
 
+// NeedsV2Passwords reports whether v2 has passwords, and would be open if only the v3 database were
+// restored. With passwords in that database, v2 would be off instead, unless a flag turns it on.
+func (g *Guard) NeedsV2Passwords(v *store.View) bool {
+	return v.AuthEnabled() && (g.o.V2On || !g.passwordsV3())
+}
+
 // LastRunByEtcd34 reports whether a member comes from etcd 3.4 or later, and Pando has not published
 // its attributes since. A directory that etcd's tools restored has a database and no version.
 func LastRunByEtcd34(v *store.View, member uint64) bool {

@@ -58,9 +58,9 @@ type apiContent struct {
 
 func (c backupCase) passwords() bool { return c.v2.passwords || c.v3.passwords }
 
-// hidesV2 reports whether the job has no right to the v2 keys, and gets a snapshot all the same.
+// hidesV2 reports whether the job may have no access to the v2 keys, and gets a snapshot all the same.
 func (c backupCase) hidesV2() bool {
-	return c.remote && !c.passwords() && (c.v2Flag == v2Off || c.v2Flag == v2OnLoopback)
+	return c.remote && !c.passwords() && c.v2Flag != ""
 }
 
 func drawBackupCase(r *rand.Rand) backupCase {
@@ -83,7 +83,8 @@ func knownBackupCases() map[string]backupCase {
 	return map[string]backupCase{
 		"a job with a certificate":  {v2: keys, v3: keys, tls: true, way: bySnapshot, remote: true},
 		"a leftover v2 key":         {v2: keys, v3: keys, way: bySnapshot, remote: true, v2Flag: v2Off},
-		"v2 only on loopback":       {v2: keys, way: bySnapshot, remote: true, v2Flag: v2OnLoopback},
+		"v2 on a port of its own":   {v2: keys, way: bySnapshot, remote: true, v2Flag: v2OnOwnPort},
+		"a leftover v2 user":        {v2: apiContent{users: true}, v3: keys, way: bySnapshot},
 		"no lock is held":           {v2: locked, way: bySnapshot},
 		"passwords in both APIs":    {v2: locked, v3: locked, way: bySnapshot, etcdctl: true},
 		"a snapshot of a share":     {v2: keys, v3: keys, share: true, ttl: true, way: bySnapshot, etcdctl: true},
@@ -117,6 +118,9 @@ func TestBackupLaw(t *testing.T) {
 			if c.hidesV2() {
 				if bytes.Contains(must.Read(t, source[0]), []byte(onlyInV2)) {
 					t.Error("the file has a v2 key that its job cannot read")
+				}
+				if len(want.v2Keys) > 0 && c.v2Flag != v2Off {
+					s.process.AwaitLog(t, "sending a snapshot without the v2 keys")
 				}
 				want.v2Keys, want.v2Users, want.shares = nil, nil, nil
 			}
@@ -261,6 +265,8 @@ func (s *backupSite) checkRestored(said string, want holdings, access map[string
 		if got.index <= want.index || (usesV3 && got.revision <= want.revision) {
 			t.Errorf("index %d and revision %d follow %d and %d", got.index, got.revision, want.index, want.revision)
 		}
+	case s.way == bySnapshot && usesV3 && (jump > 0) != (len(want.v2Keys) > 0):
+		t.Errorf("a snapshot with %d v2 keys makes a jump of %d", len(want.v2Keys), jump)
 	case jump > 0 && got.index < want.index+jump, usesV3 && got.revision != want.revision+jump:
 		t.Errorf("after a jump of %d, index %d and revision %d follow %d and %d", jump, got.index, got.revision, want.index, want.revision)
 	}
