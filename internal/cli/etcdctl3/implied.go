@@ -52,7 +52,7 @@ func MainImplied() int {
 		os.Setenv("ETCDCTL_ENDPOINTS", strings.ReplaceAll(endpoints, ";", ","))
 	}
 	f := globalFlags()
-	f.ParseErrorsAllowlist.UnknownFlags = true
+	f.ParseErrorsAllowlist.UnknownFlagsHandling = pflag.IgnoreUnknownFlag
 	_ = f.Parse(args) // etcd's client reports a wrong flag
 	useTLSVariablesOfV2(f)
 	dropLoginOfV2(f)

@@ -46,7 +46,7 @@ func globalFlags() *pflag.FlagSet {
 // findSnapshotCommand returns what is to be done if args name one of snapshotCommands, or else nil.
 func findSnapshotCommand(args []string) func(out, warnings io.Writer) error {
 	probe := globalFlags()
-	probe.ParseErrorsAllowlist.UnknownFlags = true
+	probe.ParseErrorsAllowlist.UnknownFlagsHandling = pflag.IgnoreUnknownFlag
 	if probe.Parse(args) != nil || probe.Arg(0) != "snapshot" || snapshotCommands[probe.Arg(1)] == nil {
 		return nil
 	}
