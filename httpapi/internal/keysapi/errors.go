@@ -15,8 +15,13 @@ import (
 )
 
 // hintCleared follows the message of a watch's error 401 in the log, and thus in `pando status`.
-const hintCleared = " (all keys share the event history: --quiet-watches lets a watch wait if its own keys " +
-	"have not changed, and --event-history keeps more events)"
+func (h *Handler) hintCleared(r *http.Request) string {
+	if h.QuietWatches || r.URL.Query().Has("waitTimeout") {
+		return " (its keys may have changed, so the client has to read them again; --event-history keeps more events)"
+	}
+	return " (all keys share the event history: --quiet-watches lets a watch wait if its own keys " +
+		"have not changed, and --event-history keeps more events)"
+}
 
 // Fail sends an error in the form of the keys API, for a request that another package serves.
 func (h *Handler) Fail(w http.ResponseWriter, r *http.Request, err error) { h.fail(w, r, err) }
@@ -58,7 +63,7 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) int {
 		why = refusals.HiddenDenied
 	}
 	if v2.Code == store.CodeIndexCleared && r.URL.Query().Has("wait") {
-		why.Text += hintCleared
+		why.Text += h.hintCleared(r)
 	}
 	// The web page finds the oldest event that it can show by asking for an older one.
 	if v2.Code != store.CodeIndexCleared || r.Header.Get("X-Pando-Site") == "" {

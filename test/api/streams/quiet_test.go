@@ -68,6 +68,8 @@ func TestPlainWatchWaitsOnlyWithTheFlag(t *testing.T) {
 
 	must.Succeed(t, s.Stop())
 	s = server.Start(t, server.Options{Dir: s.Dir, Args: []string{"--quiet-watches"}})
+	server.Do(t, s.Endpoint, "GET", fmt.Sprint("/v2/keys/busy/k?wait=true&waitIndex=", index+1))
+	s.AwaitLog(t, "outdated and cleared (its keys may have changed")
 	response, _ := ask(t, s.Endpoint, "GET "+plain, "", "")
 	server.Do(t, s.Endpoint, "DELETE", "/v2/keys/lock")
 	if body, err := io.ReadAll(response.Body); !strings.HasPrefix(string(body), `{"action":"delete"`) {
