@@ -57,6 +57,19 @@ async function twoRequestsAreNoRename({ other, show, unfold, undo, previews }) {
   await previews('1 to remove', ['- /two/b  “same”']);
 }
 
+// A rename has two writes. The page does not search the whole tree for the old name of any other key.
+/** @param {Actor} actor */
+async function aLongTransactionIsNoRename({ page, other, open, undo, previews }) {
+  await other.fill('/many', 100);
+  for (const key of ['/many/k0001', '/many/k0099']) {
+    await open(key);
+    await undo('x');
+    await previews('1 to remove', [`- ${key}  “x”`]);
+    const asked = await page.evaluate(() => performance.getEntriesByType('resource').map(({ name }) => name));
+    assert.deepEqual(asked.filter((url) => url.includes('/v2/past/keys/?')), []);
+  }
+}
+
 /** @param {Actor} actor */
 async function lineEndsOfAnEarlierValue({ page, rows, other, show, shows, unfold, click, sees }) {
   for (const [key, earlier, current] of [['/dos', 'a\r\nb\r\n', 'a\nb\n'], ['/unix', 'a\nb\n', 'c\r\n']]) {
@@ -125,4 +138,4 @@ async function manualWithoutItsSlash({ page, url }) {
 }
 
 runCases([proposedTime, undoOfARename, twoRequestsAreNoRename, lineEndsOfAnEarlierValue],
-  [renameAndTheTTLOfADirectory, hiddenNames, copyOfAnEmptyDirectory, manualWithoutItsSlash]);
+  [aLongTransactionIsNoRename, renameAndTheTTLOfADirectory, hiddenNames, copyOfAnEmptyDirectory, manualWithoutItsSlash]);

@@ -34,13 +34,13 @@ export async function keyAt(key, index, signal) {
   return (await nodeAt(request, key, { limit: 1, index: index < Infinity ? index : undefined }, signal)).node ?? null;
 }
 
-// removedWith returns the keys that were removed by the transaction that has created a key at an index,
-// as far as the user may read them. It searches the directories above the key, the nearest first.
+// removedWith returns the keys that were removed by a transaction of two writes that has ended by creating a key
+// at an index, as far as the user may read them. It searches the directories above the key, the nearest first.
 /** @type {Undo['removedWith']} */
 export async function removedWith(key, index, signal) {
   const { node, past } = await nodeAt(request, key, { limit: 1, values: false, index: index - 1 }, signal);
-  const inTransaction = past.index < index - 1; // there is no state between the writes of a transaction
-  if (node || !inTransaction) return [];
+  const isSecondWrite = past.index === index - 2; // there is no state between the writes of a transaction
+  if (node || !isSecondWrite || !await keyAt(key, index, signal)) return [];
   const dirs = ['/', ...above(key)].filter((dir) => permits(session.grants, asDir(toName(dir))));
   for (const dir of dirs.reverse()) {
     const before = await treeAt({ request, session }, dir, { index: index - 1, values: false }, signal);
