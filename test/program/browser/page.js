@@ -91,7 +91,7 @@ async function journey(options, walk) {
   const wrong = [];
   // The console names each answer that is a refusal; those are the page's to handle.
   page.on('console', (m) => m.type() === 'error' && !m.text().startsWith('Failed to load resource') && wrong.push(m.text()));
-  page.on('pageerror', (e) => wrong.push(e.stack));
+  page.on('pageerror', (e) => wrong.push(e.stack || String(e)));
   page.on('request', (r) => /^(blob:|data:)/.test(r.url()) || r.url().startsWith(url + '/') || wrong.push('asked ' + r.url()));
   try {
     await keepClicks(page);

@@ -6,6 +6,7 @@ const { userOf } = require('./past.js');
 journey({}, async (page, url, control) => {
   const { dialog, go, sees, signIn } = userOf(page, url);
   await leave(page, url);
+  await page.route('**/syntax.js', (route) => route.abort()); // as if the server had stopped before the editor got its colours
   await go('v3=/k');
   await signIn('root', 'r');
   await sees(/^live$/);

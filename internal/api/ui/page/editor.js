@@ -11,7 +11,8 @@ const maxCopied = 64 << 10; // characters: a longer text takes too long to lay o
 /** @param {string} name @param {string} text */
 function useColours(name, text) {
   const [syntax, setSyntax] = useState(/** @type {typeof import('./syntax.js') | null} */ (null));
-  useEffect(() => { import('./syntax.js').then((module) => setSyntax({ ...module })); }, []);
+  // If the member is away, the text stays plain.
+  useEffect(() => { import('./syntax.js').then((module) => setSyntax({ ...module }), () => {}); }, []);
   return useMemo(() => (syntax?.language(name, text) ? syntax.colour(text) : null), [syntax, name, text]);
 }
 

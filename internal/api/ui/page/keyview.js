@@ -116,7 +116,7 @@ function useVerdict(name, text) {
       const wrong = kind && text.trim() && await check(kind, text);
       const label = kind.toUpperCase();
       if (current) setVerdict(kind ? { wrong, text: wrong ? `not valid ${label}: ${wrong}` : label } : null);
-    });
+    }, () => {}); // if the member is away, there is no verdict
     return () => { current = false; };
   }, [name, text]);
   return verdict;
