@@ -102,7 +102,8 @@ END
 	echo "If the data or the log has a disk of its own, first read $guide."
 }
 
-if systemctl --quiet is-active pando; then
+# A service that keeps exiting is not active, and a second try of the upgrade has to fail like the first.
+if systemctl --quiet is-active pando || systemctl show --property SubState pando | grep -q =auto-restart; then
 	restart pando
 	exit 0
 fi
