@@ -30,11 +30,14 @@ func (c *Client) Share(ctx context.Context, dir, keep string) error {
 }
 
 // EndShare ends that. Both APIs keep a copy, so it is refused if only one of them protects the keys.
+// A key has its TTL or its lease in only one API, so its copy in the other API becomes permanent.
+// `pando share --end` prevents that.
 func (c *Client) EndShare(ctx context.Context, dir string) error {
 	return c.document(ctx, http.MethodDelete, pathBelow(sharesPath, dir), nil, nil)
 }
 
 // EndShareKeeping ends it and leaves the keys to one API, "v2" or "v3". The other's copy is removed.
+// As with EndShare, a key that expired through the other API becomes permanent.
 func (c *Client) EndShareKeeping(ctx context.Context, dir, keep string) error {
 	target := pathBelow(sharesPath, dir) + "?keep=" + url.QueryEscape(keep)
 	return c.exchange(ctx, request{method: http.MethodDelete, path: target, watch: true}, nil)
