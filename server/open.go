@@ -46,8 +46,8 @@ func (p *parts) open(ctx context.Context) error {
 		return err
 	}
 	if !m.Account.LimitKeys(p.cfg.Limits.Memory) {
-		p.log.Warn("the keys already take more memory than --memory-limit leaves them, so until the next start " +
-			"it does not bound the v3 keys. Raise it to twice pando_key_memory_bytes or more")
+		p.log.Warn("the keys already take far more memory than --memory-limit leaves them, so it does not bound the v3 keys. " +
+			"Raise it to three times pando_key_memory_bytes or more, and restart")
 	}
 	p.auth.WarnOfGuest()
 	p.gate.CheckReplayed()

@@ -57,13 +57,14 @@ func NewAccount(v2 *store.Store, machineBytes int64) *Account {
 // LimitKeys gives both APIs their room from the operator's memory limit, if that is not 0. Work keeps
 // the machine's memory, because the limit is soft. A member calls LimitKeys when it has caught up.
 //
-// It changes nothing and returns false if the v3 keys already exceed that room. The member would
-// otherwise fail its health checks from its start on, and so would each member with the same flag.
+// A full member keeps the limit, although other members' puts, deletions and v2's keys can leave its v3
+// keys somewhat above their room. Keys that are over a quarter above it were written without the limit.
+// LimitKeys then changes nothing and returns false, or every member with that flag would refuse all puts.
 func (a *Account) LimitKeys(limit int64) bool {
 	if limit == 0 || limit >= a.memory {
 		return true
 	}
-	if v3, _ := a.v3.Memory(); v3 > roomIn(limit, limit/2, Used(a.v2.View())) {
+	if v3, _ := a.v3.Memory(); v3 > roomIn(limit, limit/2, Used(a.v2.View()))/4*5 {
 		return false
 	}
 	a.limit.Store(limit)

@@ -69,6 +69,17 @@ func TestTheOrderOfTheAPIsDoesNotMatter(t *testing.T) {
 	}
 }
 
+// The limit leaves v3 16 MiB, and the machine 32 MiB. A full member's keys can be somewhat above their
+// room, and only a member that has not had the limit can be far above it.
+func TestARestartKeepsTheLimitOfAFullMember(t *testing.T) {
+	for keysMiB, wantMiB := range map[int64]int64{0: 16, 16: 16, 17: 16, 20: 16, 21: 32} {
+		a, _ := smallMachine(0, &countedV3{keys: keysMiB * mib})
+		if kept := a.LimitKeys(32 * mib); a.RoomForV3() != wantMiB*mib || kept != (wantMiB == 16) {
+			t.Errorf("%d MiB of keys: kept is %t, and v3 may take %d bytes, want %d MiB", keysMiB, kept, a.RoomForV3(), wantMiB)
+		}
+	}
+}
+
 func TestV2KeepsItsQuotaAndReservesBesideV3(t *testing.T) {
 	v3 := &countedV3{keys: 21 * mib}
 	a, q := smallMachine(0, v3)

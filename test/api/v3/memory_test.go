@@ -299,11 +299,12 @@ func TestMemoryLimitBoundsTheV3Keys(t *testing.T) {
 			t.Fatalf("%s, the puts ended with %v, want %v", when, err, rpctypes.ErrNoSpace)
 		}
 		c.AwaitLog(t, "raise any --memory-limit")
+		c.options.Args = []string{unhurried, "--memory-limit=30"} // the keys are a little above their room, as after other members' puts
 		c.crashAndStart()
 	}
 
-	// A member that begins with too many keys, as after an upgrade, has to stay healthy and take writes.
-	c.options.Args = []string{unhurried, "--memory-limit=24"}
+	// A member that begins with far too many keys, as after an upgrade, has to stay healthy and take writes.
+	c.options.Args = []string{unhurried, "--memory-limit=22"}
 	c.crashAndStart()
 	c.AwaitLog(t, "does not bound the v3 keys")
 	server.Pando(t, "--endpoints", c.Endpoint, "health")
