@@ -228,7 +228,7 @@ bench-server: ## the binary over sockets: passwords, crowds, expiry
 	go test -run '^$$' -bench . -benchtime 1x -timeout 60m ./test/bench
 bench-cluster: ## leaders killed, restarts and returns: what clients notice, 20 times each
 	go test -tags long -run '^$$' -bench . -benchtime 20x -timeout 60m ./test/cluster/scenario ./test/cluster/repair
-bench-gray: ## bad disks and networks beside etcd 3.4: rewrites their table in docs/reference/performance.md; needs root
+bench-gray: ## bad disks and networks beside etcd 3.4: rewrites their table in docs/dev/benchmarks.md; needs root
 	go test -tags long -count 3 -parallel 4 -timeout 60m ./test/cluster/gray -table $(CURDIR)/test/bench/page/gray.md.tmpl
 	$(MAKE) bench-page
 bench-timing: ## the bounds on time that tests state, one test at a time; needs a quiet machine
