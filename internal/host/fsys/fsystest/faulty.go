@@ -2,9 +2,6 @@ package fsystest
 
 import (
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 
@@ -67,14 +64,15 @@ type Fault struct {
 // had at any of these writes. Only what was written through this Faulty counts: whatever was there before is durable.
 type Faulty struct {
 	injector
-	under fsys.FS
-	disk  *disk
+	hooked
 }
 
 // NewFaulty wraps under. Only what is below root is followed for Crash.
 func NewFaulty(under fsys.FS, root string) (*Faulty, error) {
 	d, err := loadDisk(under, filepath.Clean(root))
-	return &Faulty{under: under, disk: d}, err
+	f := new(Faulty)
+	f.hooked = hooked{under: under, ask: f.call, calls: &f.mu, disk: d}
+	return f, err
 }
 
 // injector numbers the calls of a Faulty or a Memory, and asks the test which of them fail.
@@ -107,140 +105,4 @@ func (f *injector) call(c Call) Fault {
 	}
 	c.Seq = f.seq
 	return f.fault(c)
-}
-
-// do makes a call unless it is to fail, and then has what is durable follow it.
-func (f *Faulty) do(kind Kind, name string, call func() error, follow func()) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	fault := f.call(Call{Kind: kind, Name: name})
-	if fault.Err != nil {
-		return &fs.PathError{Op: string(kind), Path: name, Err: fault.Err}
-	}
-	if fault.Lie {
-		return nil
-	}
-	err := call()
-	if err == nil && follow != nil {
-		follow()
-	}
-	return err
-}
-
-// MkdirAll is FS.MkdirAll. A directory is durable at once.
-func (f *Faulty) MkdirAll(dir string, perm fs.FileMode) error {
-	return f.do(MkdirAll, dir, func() error { return f.under.MkdirAll(dir, perm) }, nil)
-}
-
-// Rename is FS.Rename.
-func (f *Faulty) Rename(from, to string) error {
-	return f.do(Rename, to, func() error { return f.under.Rename(from, to) }, func() { f.disk.rename(from, to) })
-}
-
-// Remove is FS.Remove.
-func (f *Faulty) Remove(name string) error {
-	return f.do(Remove, name, func() error { return f.under.Remove(name) }, func() { f.disk.remove(name) })
-}
-
-// RemoveAll is FS.RemoveAll. It is durable at once.
-func (f *Faulty) RemoveAll(name string) error {
-	return f.do(RemoveAll, name, func() error { return f.under.RemoveAll(name) }, func() { f.disk.removeAll(name) })
-}
-
-// ReadDir is FS.ReadDir.
-func (f *Faulty) ReadDir(dir string) (entries []fs.DirEntry, err error) {
-	err = f.do(ReadDir, dir, func() error { entries, err = f.under.ReadDir(dir); return err }, nil)
-	return entries, err
-}
-
-// Stat is FS.Stat.
-func (f *Faulty) Stat(name string) (info fs.FileInfo, err error) {
-	err = f.do(Stat, name, func() error { info, err = f.under.Stat(name); return err }, nil)
-	return info, err
-}
-
-// SyncDir is FS.SyncDir.
-func (f *Faulty) SyncDir(dir string) error {
-	return f.do(SyncDir, dir, func() error { return f.under.SyncDir(dir) }, func() { f.disk.syncDir(dir) })
-}
-
-// OpenFile is FS.OpenFile.
-func (f *Faulty) OpenFile(name string, flag int, perm fs.FileMode) (fsys.File, error) {
-	var file fsys.File
-	err := f.do(OpenFile, name, func() (err error) {
-		file, err = f.under.OpenFile(name, flag, perm)
-		return err
-	}, nil)
-	if err != nil {
-		return nil, err
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return &faultyFile{File: file, fs: f, content: f.disk.open(name, flag), add: flag&os.O_APPEND != 0}, nil
-}
-
-// faultyFile follows what is written to a file.
-type faultyFile struct {
-	fsys.File
-	fs      *Faulty
-	content *content
-	add     bool // writes go to the end
-}
-
-func (f *faultyFile) Read(b []byte) (n int, err error) {
-	err = f.fs.do(Read, f.Name(), func() error { n, err = f.File.Read(b); return err }, nil)
-	return n, err
-}
-
-func (f *faultyFile) ReadAt(b []byte, off int64) (n int, err error) {
-	err = f.fs.do(Read, f.Name(), func() error { n, err = f.File.ReadAt(b, off); return err }, nil)
-	return n, err
-}
-
-func (f *faultyFile) Write(b []byte) (int, error) {
-	whence := io.SeekCurrent
-	if f.add {
-		whence = io.SeekEnd
-	}
-	off, err := f.File.Seek(0, whence)
-	if err != nil {
-		return 0, err
-	}
-	return f.write(b, off, f.File.Write)
-}
-
-func (f *faultyFile) WriteAt(b []byte, off int64) (int, error) {
-	return f.write(b, off, func(b []byte) (int, error) { return f.File.WriteAt(b, off) })
-}
-
-// write writes all of b, or what is left of it by a fault.
-func (f *faultyFile) write(b []byte, off int64, write func([]byte) (int, error)) (int, error) {
-	f.fs.mu.Lock()
-	defer f.fs.mu.Unlock()
-	fault := f.fs.call(Call{Kind: Write, Name: f.Name(), Size: len(b), At: off, Grows: off+int64(len(b)) > int64(len(f.content.now))})
-	if fault.Err != nil {
-		b = b[:min(fault.Short, len(b))]
-	}
-	n, err := write(b)
-	f.content.write(b[:n], off)
-	if fault.Err != nil {
-		err = &fs.PathError{Op: string(Write), Path: f.Name(), Err: fault.Err}
-	}
-	return n, err
-}
-
-func (f *faultyFile) Truncate(size int64) error {
-	return f.fs.do(Truncate, f.Name(), func() error { return f.File.Truncate(size) }, func() { f.content.truncate(size) })
-}
-
-func (f *faultyFile) Sync() error {
-	return f.fs.do(Sync, f.Name(), func() error { return f.File.Sync() }, f.content.sync)
-}
-
-func (f *faultyFile) Datasync() error {
-	return f.fs.do(Datasync, f.Name(), func() error { return f.File.Datasync() }, f.content.sync)
-}
-
-func (f *faultyFile) Lock() error {
-	return f.fs.do(Lock, f.Name(), f.File.Lock, nil)
 }
