@@ -31,7 +31,7 @@ type Record struct {
 	Address string    `json:"address"`
 	Member  string    `json:"member"`
 
-	Request       string `json:"request,omitempty"`
+	Request       string `json:"request,omitempty"` // that was refused
 	Recursive     bool   `json:"recursive,omitempty"`
 	RangeEnd      string `json:"rangeEnd,omitempty"`
 	Count         uint64 `json:"count,omitempty"`
@@ -39,8 +39,9 @@ type Record struct {
 	ForwardedFor  string `json:"forwardedFor,omitempty"`
 	UnknownClient bool   `json:"unknownClient,omitempty"`
 	Truncated     bool   `json:"truncated,omitempty"`
-	Key64         []byte `json:"key64,omitempty"`
-	RangeEnd64    []byte `json:"rangeEnd64,omitempty"`
+	// Key64 and RangeEnd64 have the exact bytes of what is not UTF-8.
+	Key64      []byte `json:"key64,omitempty"`
+	RangeEnd64 []byte `json:"rangeEnd64,omitempty"`
 }
 
 // Gap says what a history or a list of clients lacks.

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"testing"
 
+	"pando/client"
 	"pando/httpapi/internal/wire"
 	"pando/internal/security/auth"
 )
@@ -26,7 +27,7 @@ func FuzzReadDocument(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		decodesAlike[auth.User](t, text)
 		decodesAlike[auth.Role](t, text)
-		decodesAlike[clientMember](t, text)
+		decodesAlike[client.Member](t, text)
 	})
 }
 

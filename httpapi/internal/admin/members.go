@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
+	"pando/client"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
@@ -58,18 +59,10 @@ func (ms *Members) Routes() chi.Router {
 	return router
 }
 
-// clientMember is a member as the client port shows it: docs/dev/spec/cluster.md, section 2.
-type clientMember struct {
-	ID         string   `json:"id"`
-	Name       string   `json:"name"`
-	PeerURLs   []string `json:"peerURLs"`
-	ClientURLs []string `json:"clientURLs"`
-	Role       string   `json:"role,omitempty"` // only in the list
-	Site       string   `json:"site,omitempty"`
-}
-
-func newClientMember(m store.Member) clientMember {
-	return clientMember{
+// newClientMember returns a member as the client port shows it: docs/dev/spec/cluster.md, section 2.
+// Only the list adds the role.
+func newClientMember(m store.Member) client.Member {
+	return client.Member{
 		ID: wire.HexID(m.ID), Name: m.Name, PeerURLs: wire.OrEmpty(m.PeerURLs), ClientURLs: wire.OrEmpty(m.ClientURLs), Site: m.Site,
 	}
 }
@@ -83,14 +76,14 @@ func (ms *Members) countChange(_ http.ResponseWriter, r *http.Request) bool {
 }
 
 func (ms *Members) list(w http.ResponseWriter, _ *http.Request) {
-	list := []clientMember{}
+	list := []client.Member{}
 	for _, m := range ms.Server.ListedMembers() {
 		shown := newClientMember(m)
 		shown.Role = ms.Server.MemberRole(m.ID)
 		list = append(list, shown)
 	}
 	wire.WriteJSON(w, http.StatusOK, struct {
-		Members []clientMember `json:"members"`
+		Members []client.Member `json:"members"`
 	}{list})
 }
 

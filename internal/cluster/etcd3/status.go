@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pando/client"
 	"pando/config"
 	"pando/internal/member/outcome"
 	"pando/internal/network/peer"
@@ -15,39 +16,21 @@ import (
 	"pando/store/compat"
 )
 
-// Status is the answer of GET /v2/migration.
-type Status struct {
-	// BesideEtcd says that the cluster has the migration flag: etcd members may take part.
-	BesideEtcd     bool           `json:"besideEtcd"`
-	ClusterVersion string         `json:"clusterVersion"`
-	Members        []MemberStatus `json:"members"`
-	Hashes         Comparison     `json:"hashes"`
-}
-
-// MemberStatus says what a member runs.
-type MemberStatus struct {
-	ID      string `json:"id"`
-	Name    string `json:"name"`
-	Program string `json:"program"` // "pando", "etcd", or "" if it does not answer
-	Version string `json:"version,omitempty"`
-	Learner bool   `json:"learner,omitempty"`
-	Leader  bool   `json:"leader,omitempty"`
-	Refused string `json:"refused,omitempty"` // why this member keeps it out
-}
-
-// Status asks all members what they run now, and returns a Status.
+// Status asks all members what they run now, and returns a client.Migration.
 func (g *Migration) Status(ctx context.Context) any { return g.status(ctx) }
 
-func (g *Migration) status(ctx context.Context) Status {
+func (g *Migration) status(ctx context.Context) client.Migration {
 	e, v := g.etcds, g.m.View()
 	members := v.Members()
-	s := Status{BesideEtcd: e.o.Cluster.Migrating(), ClusterVersion: v.ClusterVersion()}
-	s.Members = peer.Each(members, func(m store.Member) MemberStatus {
+	s := client.Migration{BesideEtcd: e.o.Cluster.Migrating(), ClusterVersion: v.ClusterVersion()}
+	s.Members = peer.Each(members, func(m store.Member) client.MigrationMember {
 		p := Program{Pando: config.Version}
 		if m.ID != g.m.MemberID() {
 			p, _ = e.ask(ctx, m.PeerURLs...) // without an answer there is no program
 		}
-		seen := MemberStatus{ID: strconv.FormatUint(m.ID, 16), Name: m.Name, Learner: g.m.IsLearner(m.ID), Leader: m.ID == g.m.Leader()}
+		seen := client.MigrationMember{
+			ID: strconv.FormatUint(m.ID, 16), Name: m.Name, Learner: g.m.IsLearner(m.ID), Leader: m.ID == g.m.Leader(),
+		}
 		seen.Program, seen.Version = p.identify(m)
 		return seen
 	})

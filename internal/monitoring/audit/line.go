@@ -5,33 +5,12 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"pando/client"
 	"pando/internal/security/traffic"
 )
 
 // Line is a record as people and collectors get it. docs/reference/history.md explains its fields.
-// client.Record mirrors it, because that library imports nothing of the server.
-type Line struct {
-	Time    time.Time `json:"time"`
-	API     string    `json:"api"`
-	Action  string    `json:"action"`
-	Key     string    `json:"key"`
-	Index   uint64    `json:"index"`
-	User    string    `json:"user"`
-	Address string    `json:"address"`
-	Member  string    `json:"member"`
-
-	Request       string `json:"request,omitempty"` // that was refused
-	Recursive     bool   `json:"recursive,omitempty"`
-	RangeEnd      string `json:"rangeEnd,omitempty"`
-	Count         uint64 `json:"count,omitempty"`
-	Detail        string `json:"detail,omitempty"`
-	ForwardedFor  string `json:"forwardedFor,omitempty"`
-	UnknownClient bool   `json:"unknownClient,omitempty"`
-	Truncated     bool   `json:"truncated,omitempty"`
-	// Key64 and RangeEnd64 have the exact bytes of what is not UTF-8.
-	Key64      []byte `json:"key64,omitempty"`
-	RangeEnd64 []byte `json:"rangeEnd64,omitempty"`
-}
+type Line = client.Record
 
 // Refused is the action of a Line about a request that was not allowed.
 const Refused = "refused"

@@ -8,14 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
-)
 
-// Directory is how often the keys of a directory at the top were asked for here, by API.
-type Directory struct {
-	Directory string `json:"directory"`
-	V2        uint64 `json:"v2"`
-	V3        uint64 `json:"v3"`
-}
+	"pando/client"
+)
 
 const (
 	// maxDirectories is how many are told apart. Others count for otherDirectory.
@@ -100,16 +95,16 @@ func (m *Metrics) HideDirectories(secret func() bool) { m.directories.secret = s
 func (m *Metrics) CountShares(shares func() []string) { m.directories.shares = shares }
 
 // Directories lists them by name.
-func (m *Metrics) Directories() []Directory { return m.directories.list() }
+func (m *Metrics) Directories() []client.Directory { return m.directories.list() }
 
-func (d *directories) list() []Directory {
-	list := []Directory{}
+func (d *directories) list() []client.Directory {
+	list := []client.Directory{}
 	for name, u := range *d.known.Load() {
-		if d := (Directory{name, u.v2.Load(), u.v3.Load()}); d.V2+d.V3 > 0 {
+		if d := (client.Directory{Directory: name, V2: u.v2.Load(), V3: u.v3.Load()}); d.V2+d.V3 > 0 {
 			list = append(list, d)
 		}
 	}
-	slices.SortFunc(list, func(a, b Directory) int { return cmp.Compare(a.Directory, b.Directory) })
+	slices.SortFunc(list, func(a, b client.Directory) int { return cmp.Compare(a.Directory, b.Directory) })
 	return list
 }
 
@@ -119,12 +114,12 @@ var directoryRequests = describe("pando_directory_requests_total",
 func (d *directories) collect(to samples) {
 	list := d.list()
 	if d.secret != nil && d.secret() {
-		sum := Directory{Directory: otherDirectory}
+		sum := client.Directory{Directory: otherDirectory}
 		for _, d := range list {
 			sum.V2 += d.V2
 			sum.V3 += d.V3
 		}
-		list = []Directory{sum}
+		list = []client.Directory{sum}
 	}
 	for _, d := range list {
 		to.counterIfUsed(directoryRequests, d.V2, "v2", d.Directory)

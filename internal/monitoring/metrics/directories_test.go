@@ -3,6 +3,8 @@ package metrics
 import (
 	"slices"
 	"testing"
+
+	"pando/client"
 )
 
 func TestDirectoriesHaveNoNULByte(t *testing.T) {
@@ -11,7 +13,7 @@ func TestDirectoriesHaveNoNULByte(t *testing.T) {
 	for _, key := range []string{"\x00", "/", "/a\x00", "/a/\x00"} {
 		d.of(key).v3.Add(1)
 	}
-	want := []Directory{{"/", 0, 2}, {"/a", 0, 1}, {otherDirectory, 0, 1}}
+	want := []client.Directory{{Directory: "/", V3: 2}, {Directory: "/a", V3: 1}, {Directory: otherDirectory, V3: 1}}
 	if got := d.list(); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -19,7 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"pando/internal/cluster/etcd3"
+	"pando/client"
 	"pando/test/harness/cluster"
 	"pando/test/harness/need"
 	"pando/test/harness/server"
@@ -316,7 +316,7 @@ func (g *rig) awaitPage(url string, want int, text string) {
 }
 
 // migration sends a request to /v2/migration.
-func (g *rig) migration(m *cluster.Member, method string) (s etcd3.Status, err error) {
+func (g *rig) migration(m *cluster.Member, method string) (s client.Migration, err error) {
 	reply, err := m.Request(cluster.Request, method, "/v2/migration", "")
 	if err != nil {
 		return s, err
