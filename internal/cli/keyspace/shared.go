@@ -58,13 +58,8 @@ func (v *V2) AskOtherAPI(ctx context.Context, n *client.Node, choice SharedExpir
 	if err != nil || !now.Shared {
 		return err
 	}
-	// A 1.12 server tells of a lease only in a recursive read, which the right to one key does not cover.
-	o := ReadOptions{GetOptions: client.GetOptions{Recursive: true, Quorum: true, NamesOnly: true}, Shared: choice}
+	o := ReadOptions{GetOptions: client.GetOptions{Quorum: true, NamesOnly: true}, Shared: choice}
 	l, err := v.readShared(ctx, n.Key, o)
-	if client.IsCode(err, client.CodeUnauthorized) {
-		o.Recursive = false
-		l, err = v.readShared(ctx, n.Key, o)
-	}
 	if IsMissing(err) && choice == AddSharedExpiry { // it has just gone, so its copy must not stay
 		limitTTL(n, 1)
 		return nil

@@ -46,7 +46,7 @@ func (id *Identity) Locate(listed membership.URLs, others []string) Location {
 	}
 	next := id.state
 	next.Endpoint = id.ports.LocalEndpoint(id.urls.Client)
-	next.PeerURLs, next.Former = strings.Join(listed.Peer, ","), strings.Join(former, ",")
+	next.Former = strings.Join(former, ",")
 	id.remember(next)
 	return Location{id.urls, membership.MissingURLs(cfg, id.machine, id.urls.Peer), former}
 }

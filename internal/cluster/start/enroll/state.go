@@ -23,8 +23,6 @@ type state struct {
 	Place *wirePlace `json:"place,omitempty"`
 	// Endpoint is the client URL for programs on this machine.
 	Endpoint string `json:"endpoint,omitempty"`
-	// PeerURLs are those in the member list, separated by commas. Pando 1.1 reads them.
-	PeerURLs string `json:"peerURLs,omitempty"`
 	// Former are earlier peer URLs, newest first and separated by commas.
 	Former string `json:"former,omitempty"`
 }
