@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"pando/store/jsonstring"
 	"pando/tree"
 )
 
@@ -121,12 +122,10 @@ func indexFold(s, text string) int {
 func (e *encoder) excerpt(value string, a *additions) {
 	from := 0
 	if a.findValue != "" && len(value) > a.excerpt {
-		from = runeStart(value, max(0, indexFold(value, a.findValue)-a.excerpt/4))
+		from = jsonstring.Cut(value, max(0, indexFold(value, a.findValue)-a.excerpt/4))
 	}
 	part := value[from:]
-	if len(part) > a.excerpt {
-		part = part[:runeStart(part, a.excerpt)]
-	}
+	part = part[:jsonstring.Cut(part, a.excerpt)]
 	e.raw(`,"size":`)
 	e.uint(uint64(len(value)))
 	if !utf8.ValidString(part) {
@@ -139,14 +138,4 @@ func (e *encoder) excerpt(value string, a *additions) {
 		e.raw(`,"offset":`)
 		e.uint(uint64(from))
 	}
-}
-
-// runeStart moves a position back to the start of its character, if it is within one.
-func runeStart(s string, at int) int {
-	for i := at; i >= 0 && i > at-utf8.UTFMax; i-- {
-		if utf8.RuneStart(s[i]) {
-			return i
-		}
-	}
-	return at
 }

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // maxFields is how many header fields a plain request may have.
@@ -126,7 +128,7 @@ func (x *exchange) parseField(line string, n int) bool {
 	}
 	known, ok := commonFields[name]
 	if !ok {
-		if !isToken(name) {
+		if !httpguts.ValidHeaderFieldName(name) {
 			return false
 		}
 		known.name = textproto.CanonicalMIMEHeaderKey(name)
@@ -226,19 +228,6 @@ var commonFields = func() map[string]knownField {
 	}
 	return known
 }()
-
-// isToken reports whether s is a token (RFC 9110, section 5.6.2).
-func isToken(s string) bool {
-	for i := 0; i < len(s); i++ {
-		switch c := s[i]; {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		case strings.IndexByte("!#$%&'*+-.^_`|~", c) >= 0:
-		default:
-			return false
-		}
-	}
-	return s != ""
-}
 
 // isHostName reports whether a Host consists of letters, digits and what separates them in names
 // and addresses. Any other is not plain.

@@ -105,12 +105,7 @@ func (s *Start) byEtcdFlags(ctx context.Context, n Network) (boot recovery.Boots
 
 // hasBegun reports whether a peer's cluster has served already, so that this member is merely late.
 func hasBegun(r peer.Reply) bool {
-	for _, m := range r.Members {
-		if len(m.ClientURLs) > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Members, func(m peer.Member) bool { return len(m.ClientURLs) > 0 })
 }
 
 // earlierLife looks in the peers' lists for a member that is about to bootstrap a cluster. ran is the
