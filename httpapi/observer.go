@@ -1,22 +1,17 @@
 package httpapi
 
-import "time"
+import (
+	"time"
+
+	"pando/httpapi/internal/admin"
+	"pando/httpapi/internal/keysapi"
+)
 
 // Observer receives each answered request, for metrics. It does not receive watches, whose time is
 // not the server's, nor requests whose connection was cut.
 type Observer interface {
-	// Route returns the function to call with each answer of a route: with the method as the
-	// metrics name it, the status, and the time since the end of the request's head. Route is
-	// called once for each route; the function is called from any goroutine.
-	Route(name string) func(method string, status int, took time.Duration)
-	// Slow is called for each request that took longer than Options.Slow.
-	Slow()
-	// KeyV2 is called for each request on the keys API, with its key.
-	KeyV2(key string)
-	// Health is called for each answer of /health.
-	Health(ok bool)
-	// Probed is called for each check of a kind: livez or readyz.
-	Probed(kind, name string, ok bool)
+	keysapi.Observer
+	admin.Observer
 }
 
 // noObserver is the Observer of a server that has none.

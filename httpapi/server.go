@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"pando/eventhistory"
+	"pando/httpapi/internal/admin"
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/keysapi"
 	"pando/httpapi/internal/wire"
@@ -24,73 +24,15 @@ import (
 	"pando/internal/security/budget"
 	"pando/internal/security/policy"
 	"pando/internal/security/traffic"
-	"pando/raft"
 	"pando/snapshot"
-	"pando/store"
-	"pando/store/txn"
 )
 
 // Server is the member that answers: what the API needs of replication and of the store. Every method may be called from
 // any goroutine. The errors of Write, ReadBarrier and WaitReady are those of package outcome or of ctx; none of them takes longer than the
 // request timeout, with whatever ctx.
 type Server interface {
-	// Write sends a command through the log and returns what applying it gave. The command needs no ID. The request timeout
-	// is kept here.
-	Write(ctx context.Context, c store.Command, by *access.Admission) (store.Result, raft.Timing, error)
-	// Do is Write with the admission that ctx has.
-	Do(ctx context.Context, c store.Command) (store.Result, error)
-	// WriteThen is Write for a caller that does not wait: it holds its response, and the command goes on its way when package httpserver
-	// says so. then is called with the outcome, by any goroutine, and must not wait either; after an error it is not called.
-	// by has to stay valid until then.
-	WriteThen(c store.Command, by *access.Admission, then func(store.Result, raft.Timing, error)) error
-	// Transact is Write for a transaction with writes.
-	Transact(ctx context.Context, ops txn.Ops, by *access.Admission) (txn.Result, raft.Timing, error)
-	// MaxTxnOps is how many operations a transaction may have.
-	MaxTxnOps() int
-	// Crowded says whether commands come several at a time: then WriteThen takes less than Write.
-	Crowded() bool
-	// ReadBarrier returns when View shows every write that was acknowledged before the call.
-	ReadBarrier(ctx context.Context) error
-	// WaitReady returns when View may be shown at all: not before the log has been replayed.
-	WaitReady(ctx context.Context) error
-	// View is the state as last published.
-	View() *store.View
-	// Watch registers a watcher; the errors and wake are those of eventhistory.
-	Watch(targets []eventhistory.Target, stream bool, waitIndex uint64, wake func()) (*eventhistory.Watcher, error)
-	// ClusterID and MemberID never change.
-	ClusterID() uint64
-	MemberID() uint64
-	// Leader is the member that leads, 0 while none is known.
-	Leader() uint64
-	// LastLeader returns the leader or, if there is none, the last leader that this process has known.
-	LastLeader() uint64
-	// Led returns a context that ends when there has been no leader for longer than an election.
-	// The server then wakes all v2 watchers, so that a waiting request need not listen to the context.
-	Led() context.Context
-	// CutOff reports whether writes wait at the member, because it has no leader that hears a quorum.
-	CutOff() bool
-	// CatchingUp reports whether the member follows a leader, but does not serve keys yet.
-	CatchingUp() bool
-	// SendsElsewhere reports whether a client that this member refuses should try another member.
-	SendsElsewhere() bool
-	// AwaitMemberList waits until the member list can lead clients to the cluster. A patience other than 0
-	// shortens the wait for the client URLs of a new cluster, for a client that would give up sooner.
-	AwaitMemberList(ctx context.Context, patience time.Duration) error
-	// ListedMembers returns the members, with the names of founders that have not started.
-	ListedMembers() []store.Member
-	// MemberRole is "replica" or "standby" for a member that does not vote, and otherwise "". It is
-	// also "" for a member that is about to vote, as etcd 2.3 shows every new member.
-	MemberRole(id uint64) string
-	// AddMember, UpdateMember and RemoveMember change the membership; peer URLs are sorted. The errors are those of
-	// package outcome, that of ctx, or what the log is told. The request timeout is kept here.
-	AddMember(ctx context.Context, peerURLs []string) (store.Member, error)
-	UpdateMember(ctx context.Context, id uint64, peerURLs []string) error
-	RemoveMember(ctx context.Context, id uint64) error
-	// Healthy says whether writes are being applied.
-	Healthy() bool
-	// NotPando names the members that may be etcd: because of them the cluster keeps to the rules of etcd 2.3. It is nil
-	// if all are Pando, and empty but not nil while the rules are still to change.
-	NotPando() []string
+	keysapi.Member
+	admin.Member
 }
 
 // Options configure the client port.
@@ -115,7 +57,7 @@ type Options struct {
 	// Tracer sends spans of requests; nil: none are made.
 	Tracer *tracing.Tracer
 	// Statistics is what /v2/stats tells of; nil: it is not served.
-	Statistics Statistics
+	Statistics admin.Statistics
 	// Directories is what /v2/stats/directories answers: how often each directory at the top was asked for, by API; nil: it is not served.
 	Directories func() any
 	// Metrics answers /metrics; nil: it is not served.
@@ -146,7 +88,7 @@ type Options struct {
 	// Policy is for /v2/access; nil: it is not served.
 	Policy *policy.Service
 	// Migration is for /v2/migration; nil: it is not served.
-	Migration Migration
+	Migration admin.Move
 	// Alarms is asked by /health and /readyz; nil: there are none.
 	Alarms func() health.Alarms
 	// Budget is shared with the v3 API, and replaces Limits.Watchers; nil: the handler has its own.

@@ -1,20 +1,52 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/go-chi/chi/v5"
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
 	"pando/internal/network/httpconn"
+	"pando/store"
 )
 
-// member is the part of httpapi.Server that tells what a member knows. Its methods change nothing.
+// member is the part of Member that tells what a member knows. Its methods change nothing.
 type member interface {
 	gate.Server
 	MemberID() uint64
+	// Healthy says whether writes are being applied.
+	Healthy() bool
+	// NotPando names the members that may be etcd: because of them the cluster keeps to the rules of etcd 2.3. It is nil
+	// if all are Pando, and empty but not nil while the rules are still to change.
+	NotPando() []string
+}
+
+// Member is the part of httpapi.Server that this package uses.
+type Member interface {
+	member
+	// LastLeader returns the leader or, if there is none, the last leader that this process has known.
+	LastLeader() uint64
+	// CatchingUp reports whether the member follows a leader, but does not serve keys yet.
+	CatchingUp() bool
+	// AwaitMemberList waits until the member list can lead clients to the cluster. A patience other than 0
+	// shortens the wait for the client URLs of a new cluster, for a client that would give up sooner.
+	AwaitMemberList(ctx context.Context, patience time.Duration) error
+	// ListedMembers returns the members, with the names of founders that have not started.
+	ListedMembers() []store.Member
+	// MemberRole is "replica" or "standby" for a member that does not vote, and otherwise "". It is
+	// also "" for a member that is about to vote, as etcd 2.3 shows every new member.
+	MemberRole(id uint64) string
+	// AddMember, UpdateMember and RemoveMember change the membership; peer URLs are sorted. The errors are those of
+	// package outcome, that of ctx, or what the log is told. The request timeout is kept here.
+	AddMember(ctx context.Context, peerURLs []string) (store.Member, error)
+	UpdateMember(ctx context.Context, id uint64, peerURLs []string) error
+	RemoveMember(ctx context.Context, id uint64) error
+	// Do is keysapi.Member.Write with the admission that ctx has.
+	Do(ctx context.Context, c store.Command) (store.Result, error)
 }
 
 func setClusterID(w http.ResponseWriter, id uint64) {

@@ -16,16 +16,17 @@ import (
 
 // Health serves /health, /livez and /readyz.
 type Health struct {
-	Server interface {
-		member
-		Healthy() bool
-		NotPando() []string
-	}
+	Server   member
 	Alarms   func() health.Alarms
-	Observer interface {
-		Health(ok bool)
-		Probed(kind, name string, ok bool)
-	}
+	Observer Observer
+}
+
+// Observer is the part of httpapi.Observer that Health uses.
+type Observer interface {
+	// Health is called for each answer of /health.
+	Health(ok bool)
+	// Probed is called for each check of a kind: livez or readyz.
+	Probed(kind, name string, ok bool)
 }
 
 // Serve answers /health: docs/dev/spec/cluster.md, section 6. A header says which members are not Pando, if

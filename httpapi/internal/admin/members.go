@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -23,17 +22,7 @@ import (
 
 // Members serves /v2/members and /v2/machines.
 type Members struct {
-	Server interface {
-		member
-		LastLeader() uint64
-		CatchingUp() bool
-		AwaitMemberList(ctx context.Context, patience time.Duration) error
-		ListedMembers() []store.Member
-		MemberRole(id uint64) string
-		AddMember(ctx context.Context, peerURLs []string) (store.Member, error)
-		UpdateMember(ctx context.Context, id uint64, peerURLs []string) error
-		RemoveMember(ctx context.Context, id uint64) error
-	}
+	Server    Member
 	Gate      *gate.Gate
 	ClusterID uint64
 }

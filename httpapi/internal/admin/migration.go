@@ -7,12 +7,17 @@ import (
 	"pando/httpapi/internal/wire"
 )
 
+// Move is the move of a running cluster from etcd 3 to Pando.
+type Move interface {
+	// Status says who runs what, as a value for JSON.
+	Status(ctx context.Context) any
+	// Finish ends the move. An *outcome.Error says why it cannot end yet.
+	Finish(ctx context.Context) error
+}
+
 // Migration serves /v2/migration, the move of a running cluster from etcd 3 to Pando.
 type Migration struct {
-	Move interface {
-		Status(context.Context) any
-		Finish(context.Context) error
-	}
+	Move      Move
 	ClusterID uint64
 }
 

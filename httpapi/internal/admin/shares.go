@@ -20,10 +20,7 @@ import (
 
 // Shares serves /v2/shares, the directories that belong to the v3 API as well.
 type Shares struct {
-	Server interface {
-		member
-		Do(ctx context.Context, c store.Command) (store.Result, error)
-	}
+	Server    Member
 	Guard     *access.Guard
 	OpenV3    func(context.Context) error
 	Fail      gate.FailFunc // errors have the form of the keys API

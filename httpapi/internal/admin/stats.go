@@ -10,17 +10,24 @@ import (
 	"pando/store"
 )
 
+// Statistics is what /v2/stats tells of (docs/dev/spec/cluster.md, section 4). Its methods may be called from any
+// goroutine.
+type Statistics interface {
+	// Started is when this member started, LeaderSince when it learned who leads.
+	Started() time.Time
+	LeaderSince() time.Time
+	// Appends are the appends that this member has sent and received.
+	Appends() (sent, received peerstats.Traffic)
+	// Follower is what is known of another member.
+	Follower(id uint64) peerstats.Follower
+	// Operations are the store's counters.
+	Operations() store.Stats
+}
+
 // Stats serves the routes below /v2/stats (docs/dev/spec/cluster.md, section 4).
 type Stats struct {
-	Server member
-	// Statistics is httpapi.Statistics.
-	Statistics interface {
-		Started() time.Time
-		LeaderSince() time.Time
-		Appends() (sent, received peerstats.Traffic)
-		Follower(id uint64) peerstats.Follower
-		Operations() store.Stats
-	}
+	Server      member
+	Statistics  Statistics
 	Directories func() any
 }
 

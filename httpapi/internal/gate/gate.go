@@ -21,11 +21,17 @@ import (
 
 // Server is the part of httpapi.Server that the checks use.
 type Server interface {
+	// View is the state as last published.
 	View() *store.View
+	// WaitReady returns when View may be shown at all: not before the log has been replayed.
 	WaitReady(ctx context.Context) error
+	// ReadBarrier returns when View shows every write that was acknowledged before the call.
 	ReadBarrier(ctx context.Context) error
+	// Leader is the member that leads, 0 while none is known.
 	Leader() uint64
+	// CutOff reports whether writes wait at the member, because it has no leader that hears a quorum.
 	CutOff() bool
+	// SendsElsewhere reports whether a client that this member refuses should try another member.
 	SendsElsewhere() bool
 }
 

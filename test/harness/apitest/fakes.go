@@ -48,19 +48,19 @@ type Statistics struct {
 	EachFollower   peerstats.Follower
 }
 
-// Started implements httpapi.Statistics.
+// Started implements admin.Statistics.
 func (k *Statistics) Started() time.Time { return Time }
 
-// LeaderSince implements httpapi.Statistics.
+// LeaderSince implements admin.Statistics.
 func (k *Statistics) LeaderSince() time.Time { return Time }
 
-// Appends implements httpapi.Statistics.
+// Appends implements admin.Statistics.
 func (k *Statistics) Appends() (peerstats.Traffic, peerstats.Traffic) {
 	return k.sent, k.Received
 }
 
-// Follower implements httpapi.Statistics.
+// Follower implements admin.Statistics.
 func (k *Statistics) Follower(uint64) peerstats.Follower { return k.EachFollower }
 
-// Operations implements httpapi.Statistics.
+// Operations implements admin.Statistics.
 func (k *Statistics) Operations() store.Stats { return k.Store.Stats() }
