@@ -35,7 +35,7 @@ func BenchmarkTenThousandOnOneKey(b *testing.B) {
 	bench := newBench(b, 1000)
 	var told, stopped sync.WaitGroup
 	for range watchers {
-		w := bench.watch("/1/k", false, true, 0)
+		w := bench.waiter("/1/k", false, true)
 		stopped.Go(func() {
 			for {
 				if _, err := w.Next(context.Background()); err != nil {

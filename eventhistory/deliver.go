@@ -19,11 +19,6 @@ func (h *Hub) Notify() {
 func (w *Watcher) signal() {
 	if w.wake != nil {
 		w.wake()
-		return
-	}
-	select {
-	case w.tokens <- struct{}{}:
-	default:
 	}
 }
 

@@ -24,7 +24,7 @@
 //	points.go    the tree of watched paths, which finds the watchers of an event
 //	deliver.go   Notify hands events to parked watchers; advance searches the window for those that are behind
 //	match.go     which events a watcher gets; filter.go finds the blocks of the window that have none
-//	watcher.go   Poll and Next, by which a watcher gets its events
+//	watcher.go   Poll, by which a watcher gets its events
 //	restore.go   the window after a snapshot was installed; collect.go chooses its events
 //	resume.go    accepts watches again after Stop
 //

@@ -2,10 +2,11 @@ package eventhistory
 
 import (
 	"context"
-	"errors"
 	"math"
 	"strings"
 	"testing"
+
+	"pando/internal/wait"
 )
 
 // fakeStore is a tree of paths just good enough to make the events that a store would make.
@@ -94,33 +95,54 @@ func (b *bench) watch(path string, recursive, stream bool, waitIndex uint64) *Wa
 	return w
 }
 
-var done = func() context.Context {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	return ctx
-}()
+// waiter is a watcher that waits for its events, as a handler does.
+type waiter struct {
+	*Watcher
+	woken chan struct{}
+}
 
-// poll returns what the watcher has without waiting: an event, no event, or the error that ended it.
-func poll(w *Watcher) (*Event, error) {
-	e, err := w.Next(done)
-	if errors.Is(err, context.Canceled) {
-		return nil, nil
+func (b *bench) newWaiter(path string, recursive, stream bool, waitIndex uint64) (w waiter, err error) {
+	woken := make(chan struct{}, 1)
+	w.woken = woken
+	w.Watcher, err = b.hub.Watch([]Target{{Path: path, Recursive: recursive}}, stream, waitIndex, func() { wait.Signal(woken) })
+	return w, err
+}
+
+// waiter is watch for a test that waits.
+func (b *bench) waiter(path string, recursive, stream bool) waiter {
+	b.t.Helper()
+	w, err := b.newWaiter(path, recursive, stream, 0)
+	if err != nil {
+		b.t.Fatalf("watch %s: %v", path, err)
 	}
-	return e, err
+	b.t.Cleanup(w.Close)
+	return w
+}
+
+// Next waits for an event, for the watcher's end, or for the end of ctx.
+func (w waiter) Next(ctx context.Context) (*Event, error) {
+	for {
+		if e, err := w.Poll(); e != nil || err != nil {
+			return e, err
+		}
+		if !wait.For(ctx, w.woken) {
+			return nil, ctx.Err()
+		}
+	}
 }
 
 // wants checks that the next polls give the events with these indexes and then nothing.
 func (b *bench) wants(w *Watcher, indexes ...uint64) {
 	b.t.Helper()
 	for _, i := range indexes {
-		if e, err := poll(w); err != nil || e == nil || e.Index() != i {
+		if e, err := w.Poll(); err != nil || e == nil || e.Index() != i {
 			b.t.Fatalf("%s: got %v, %v; want the event %d", w.path, e, err, i)
 		}
 	}
 	if !w.stream && len(indexes) > 0 {
 		return // its event stays
 	}
-	if e, err := poll(w); e != nil || err != nil {
+	if e, err := w.Poll(); e != nil || err != nil {
 		b.t.Errorf("%s: got %v, %v; want nothing more", w.path, e, err)
 	}
 }

@@ -137,7 +137,7 @@ func (h *Hub) shrink(bytes int64) {
 // ErrStopped when the hub has stopped.
 //
 // wake is called whenever Poll may have something to tell, from any goroutine, some of which have others waiting for them: it has to be
-// quick, and calls nothing of the hub. A watcher without one is for Next.
+// quick, and calls nothing of the hub. It may be nil.
 func (h *Hub) Watch(targets []Target, stream bool, waitIndex uint64, wake func()) (*Watcher, error) {
 	w := &Watcher{hub: h, stream: stream, from: waitIndex, wake: wake}
 	w.place = placeOf(targets[0], w)
@@ -150,9 +150,6 @@ func (h *Hub) Watch(targets []Target, stream bool, waitIndex uint64, wake func()
 				w.others = append(w.others, p)
 			}
 		}
-	}
-	if wake == nil {
-		w.tokens = make(chan struct{}, 1)
 	}
 	more, err := h.accept(w)
 	if more {

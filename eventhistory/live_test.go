@@ -66,11 +66,11 @@ func TestLiveRules(t *testing.T) {
 			b.set("/d/k", "/d/s/k", "/d/_h/k", "/dx", "/f")
 			w := b.watch(c.path, c.recursive, stream, 0)
 			b.do(c.change(b.store))
-			e, err := poll(w)
+			e, err := w.Poll()
 			if err != nil || (e != nil) != c.told || c.told && e.Index() != 6 {
 				t.Errorf("%s (stream %t): got %v, %v", c.why, stream, e, err)
 			}
-			if again, err := poll(w); stream && (again != nil || err != nil) {
+			if again, err := w.Poll(); stream && (again != nil || err != nil) {
 				t.Errorf("%s: told twice, %v", c.why, err)
 			}
 		}
@@ -187,7 +187,7 @@ func TestARemovalOfDeepDirectoriesCostsWhatIsWatched(t *testing.T) {
 	e := &Event{Action: "delete", Node: Node{Key: "/d", ModifiedIndex: 1}, PrevNode: &Node{Key: "/d", Dir: true}}
 	h.Publish([]Change{{Event: e, Removed: countedSubtree{depth + 1, &asked}}}, nil)
 	h.Notify()
-	if got, err := plain.Next(t.Context()); got != e || err != nil {
+	if got, err := plain.Poll(); got != e || err != nil {
 		t.Errorf("%v, %v", got, err)
 	}
 	if other.event.Load() != nil || asked != depth+1 {

@@ -26,7 +26,7 @@ func TestConcurrentWatchers(t *testing.T) {
 				if err != nil {
 					return
 				}
-				_, _ = poll(w)
+				_, _ = w.Poll()
 				w.Close()
 			}
 		})
@@ -48,11 +48,11 @@ func TestConcurrentWatchers(t *testing.T) {
 func (b *bench) follow(ctx context.Context, key int, stream bool, n int) {
 	const keys = 5
 	path, from := fmt.Sprint("/", key), uint64(1)
-	var w *Watcher
+	var w waiter
 	for i := range n {
-		if w == nil {
+		if w.Watcher == nil {
 			var err error
-			if w, err = b.hub.Watch([]Target{{Path: path, Recursive: false}}, stream, from, nil); err != nil {
+			if w, err = b.newWaiter(path, false, stream, from); err != nil {
 				b.t.Errorf("%s from %d: %v", path, from, err)
 				return
 			}
@@ -66,10 +66,10 @@ func (b *bench) follow(ctx context.Context, key int, stream bool, n int) {
 		from = e.Index() + 1
 		if !stream {
 			w.Close()
-			w = nil
+			w = waiter{}
 		}
 	}
-	if w != nil {
+	if w.Watcher != nil {
 		w.Close()
 	}
 }
@@ -79,7 +79,7 @@ func TestConcurrentOvertaking(t *testing.T) {
 	b := newBench(t, 16)
 	var streams sync.WaitGroup
 	for range 8 {
-		w := b.watch("/", true, true, 0)
+		w := b.waiter("/", true, true)
 		streams.Go(func() {
 			for want := uint64(1); ; want++ {
 				e, err := w.Next(context.Background())

@@ -35,7 +35,7 @@ func TestReplayRules(t *testing.T) {
 		{"no match", "/none", true, 1, 0},
 	} {
 		w := b.watch(c.path, c.recursive, false, c.from)
-		e, err := poll(w)
+		e, err := w.Poll()
 		if err != nil || (e != nil) != (c.want > 0) || e != nil && e.Index() != c.want {
 			t.Errorf("%s: got %v, %v; want %d", c.why, e, err, c.want)
 		}
@@ -88,7 +88,7 @@ func TestFollowingMissesNothing(t *testing.T) {
 		b.set("/d/a", fmt.Sprint("/other/", i), "/d/b")
 		for want := next; ; want++ {
 			w := b.watch("/d", true, false, next)
-			e, err := poll(w)
+			e, err := w.Poll()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -143,7 +143,7 @@ func TestOthersGetTheirTurn(t *testing.T) {
 	for range 33 {
 		b.set("/other")
 	}
-	w := &Watcher{hub: b.hub, from: 3, tokens: make(chan struct{}, 1)}
+	w := &Watcher{hub: b.hub, from: 3}
 	w.place = place{path: "/d/gone", watcher: w}
 	if more, err := b.hub.accept(w); err != nil || !more || w.from != 13 {
 		t.Fatalf("%t, %v, from %d", more, err, w.from)
@@ -185,7 +185,7 @@ func TestClearedInBetween(t *testing.T) {
 	b := newBench(t, 4)
 	b.hub.searchLimit = 1
 	b.set("/other", "/other", "/other", "/other")
-	w := &Watcher{hub: b.hub, place: place{path: "/a"}, from: 1, tokens: make(chan struct{}, 1)}
+	w := &Watcher{hub: b.hub, place: place{path: "/a"}, from: 1}
 	if more, err := b.hub.accept(w); err != nil || !more {
 		t.Fatal(more, err)
 	}

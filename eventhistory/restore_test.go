@@ -33,7 +33,7 @@ func TestRestoreContinuesWatches(t *testing.T) {
 	b.wants(parked, 3)
 	b.wants(stream, 3, 5)
 	b.wants(other)
-	if e, err := poll(slow); !errors.Is(err, ErrCleared) {
+	if e, err := slow.Poll(); !errors.Is(err, ErrCleared) {
 		t.Errorf("a stream that had still to see index 1: %v, %v", e, err)
 	}
 	b.set("/none")
@@ -47,7 +47,7 @@ func TestRestoreCutsThoseItCannotTell(t *testing.T) {
 	b.hub.Restore(events[3:], 5, nil) // index 3 is missing
 	b.wants(has, 2)
 	for _, w := range []*Watcher{lost, stream} {
-		if _, err := poll(w); !errors.Is(err, ErrCleared) {
+		if _, err := w.Poll(); !errors.Is(err, ErrCleared) {
 			t.Errorf("%v, want ErrCleared", err)
 		}
 	}
@@ -73,10 +73,10 @@ func TestRestoreRevivesNoStreamThatTheWindowHasPassed(t *testing.T) {
 	}
 	b.hub.SetMaxBytes(1 << 20)
 	b.hub.Restore(events, 4, nil)
-	if e, err := poll(slow); e != events[1] {
+	if e, err := slow.Poll(); e != events[1] {
 		t.Fatalf("the event that it was handed: %v, %v", e, err)
 	}
-	if e, err := poll(slow); !errors.Is(err, ErrCleared) {
+	if e, err := slow.Poll(); !errors.Is(err, ErrCleared) {
 		t.Errorf("in place of the removal: %v, %v", e, err)
 	}
 	b.wants(b.watch("/d/x", false, true, 1), 2, 3)

@@ -49,11 +49,11 @@ func TestSlowStreamIsCutWhenOvertaken(t *testing.T) {
 	b.set("/k", "/k", "/k", "/k", "/k")
 	b.wants(kept, 1, 2, 3, 4, 5) // one in the hand and four in the window: just in time
 	b.set("/k")
-	if e, err := poll(slow); err != nil || e.Index() != 1 {
+	if e, err := slow.Poll(); err != nil || e.Index() != 1 {
 		t.Errorf("got %v, %v; want the event that was handed over", e, err)
 	}
 	for range 2 {
-		if e, err := poll(slow); !errors.Is(err, ErrCleared) {
+		if e, err := slow.Poll(); !errors.Is(err, ErrCleared) {
 			t.Errorf("got %v, %v; want ErrCleared", e, err)
 		}
 	}
@@ -122,10 +122,10 @@ func TestOverflowIsBounded(t *testing.T) {
 			t.Errorf("after batches of %d, %d events are kept, want %d", row.batch, n, row.kept)
 		}
 	}
-	if e, err := poll(stuck); err != nil || e.Index() != 1 {
+	if e, err := stuck.Poll(); err != nil || e.Index() != 1 {
 		t.Errorf("got %v, %v", e, err)
 	}
-	if e, err := poll(stuck); !errors.Is(err, ErrCleared) {
+	if e, err := stuck.Poll(); !errors.Is(err, ErrCleared) {
 		t.Errorf("got %v, %v; want ErrCleared", e, err)
 	}
 }
@@ -147,7 +147,7 @@ func TestCloseFreesEverything(t *testing.T) {
 		all[i*7%len(all)].Close()
 	}
 	checkEmpty(t, b.hub)
-	if _, err := poll(all[len(all)-1]); !errors.Is(err, ErrStopped) {
+	if _, err := all[len(all)-1].Poll(); !errors.Is(err, ErrStopped) {
 		t.Errorf("after Close: %v", err)
 	}
 }
@@ -161,16 +161,16 @@ func checkEmpty(t *testing.T, h *Hub) {
 	}
 }
 
-// Next waits, and comes back for an event, for its context and for Stop.
+// A watcher that waits is woken for an event and for Stop.
 func TestNextWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t, 10)
 		got := make(chan error)
-		next := func(ctx context.Context, w *Watcher) {
+		next := func(ctx context.Context, w waiter) {
 			_, err := w.Next(ctx)
 			got <- err
 		}
-		once, stream, left := b.watch("/a", false, false, 0), b.watch("/b", false, true, 0), b.watch("/c", false, true, 0)
+		once, stream, left := b.waiter("/a", false, false), b.waiter("/b", false, true), b.waiter("/c", false, true)
 		ctx, cancel := context.WithCancel(t.Context())
 		go next(t.Context(), once)
 		go next(t.Context(), stream)
@@ -208,11 +208,11 @@ func TestStop(t *testing.T) {
 	b.wants(has, 1) // handed over before: still comes
 	for _, w := range []*Watcher{waits, behind} {
 		if w == behind {
-			if e, err := poll(w); err != nil || e.Index() != 1 {
+			if e, err := w.Poll(); err != nil || e.Index() != 1 {
 				t.Errorf("got %v, %v", e, err)
 			}
 		}
-		if _, err := poll(w); !errors.Is(err, ErrStopped) {
+		if _, err := w.Poll(); !errors.Is(err, ErrStopped) {
 			t.Errorf("%v, want ErrStopped", err)
 		}
 	}

@@ -1,7 +1,6 @@
 package eventhistory
 
 import (
-	"context"
 	"errors"
 	"sync/atomic"
 )
@@ -38,9 +37,8 @@ type Watcher struct {
 
 	// event has been handed over and not been taken yet. It is set under the hub's mutex and taken without.
 	event atomic.Pointer[Event]
-	// wake is called when there may be an event. A watcher without it gets a token in tokens instead, which has room for one.
-	wake   func()
-	tokens chan struct{}
+	// wake is called when there may be an event. It may be nil.
+	wake func()
 
 	// The rest belongs to the hub's mutex.
 
@@ -83,21 +81,6 @@ func (w *Watcher) Reached() (e *Event, index uint64, err error) {
 		}
 		if index, ok := w.hub.reached(w); ok {
 			return nil, index, nil
-		}
-	}
-}
-
-// Next waits for the event of a one-shot watcher, or the next one of a stream. The error is ErrCleared, ErrStopped or that
-// of ctx; after one of the latter a call may be repeated. A one-shot watcher answers its event again when asked again.
-func (w *Watcher) Next(ctx context.Context) (*Event, error) {
-	for {
-		if e, err := w.Poll(); e != nil || err != nil {
-			return e, err
-		}
-		select {
-		case <-w.tokens:
-		case <-ctx.Done():
-			return nil, ctx.Err()
 		}
 	}
 }

@@ -89,7 +89,7 @@ func TestWaitingWatcherGetsAnEventAboveTheBound(t *testing.T) {
 	w, err := s.Watch(key, false, 0, nil)
 	must(t, err)
 	applyAll(s, putKey("/k", "first"), putKey("/k", "second"))
-	if e, err := w.Next(ended()); err != nil || *e.Node.Value != "first" {
+	if e, err := w.Poll(); err != nil || *e.Node.Value != "first" {
 		t.Errorf("%v, %v", e, err)
 	}
 	var refusal *Error

@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -51,7 +50,7 @@ func TestInstallingCutsWatchesThatMissedTooMuch(t *testing.T) {
 		applyAll(ahead, putKey("/a", fmt.Sprint(i)))
 	}
 	mustRestore(t, behind, imageOf(t, ahead.Image()))
-	if e, err := w.Next(ended()); !errors.Is(err, eventhistory.ErrCleared) {
+	if e, err := w.Poll(); !errors.Is(err, eventhistory.ErrCleared) {
 		t.Errorf("%v, %v", e, err)
 	}
 }
@@ -65,15 +64,8 @@ func must(t *testing.T, err error) {
 
 func next(t *testing.T, w *eventhistory.Watcher, key string) {
 	t.Helper()
-	e, err := w.Next(ended())
+	e, err := w.Poll()
 	if err != nil || e == nil || e.Node.Key != key {
 		t.Fatalf("%+v, %v, want an event of %s", e, err, key)
 	}
-}
-
-// ended is a context with which Next does not wait.
-func ended() context.Context {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	return ctx
 }

@@ -1,8 +1,6 @@
 package store_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -40,10 +38,8 @@ func watch(t *testing.T, s *store.Store, path string) *eventhistory.Watcher {
 // told returns the event that a watcher has, nil if there is none.
 func told(t *testing.T, w *eventhistory.Watcher) *eventhistory.Event {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	e, err := w.Next(ctx)
-	if err != nil && !errors.Is(err, context.Canceled) {
+	e, err := w.Poll()
+	if err != nil {
 		t.Fatal(err)
 	}
 	return e

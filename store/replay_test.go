@@ -108,7 +108,7 @@ func TestReplayTellsWatchers(t *testing.T) {
 	}
 	s.Publish(10, 1)
 	s.Notify()
-	if e, err := w.Next(ended()); err != nil || e.Index() != 1 {
+	if e, err := w.Poll(); err != nil || e.Index() != 1 {
 		t.Errorf("%v, %v", e, err)
 	}
 }
