@@ -8,7 +8,7 @@
 //   - that readers hold no lock and disturb nobody: a View is one moment, whole, and never changes.
 //
 // It asks of its caller
-//   - that one goroutine at a time, the apply goroutine, calls Apply, ApplyMember, Publish and Notify, and Restore
+//   - that one goroutine at a time, the apply goroutine, calls Apply, ApplyMember, Publish and Notify, and installs a snapshot
 //     between batches. Another one may be it for the next batch. The other methods may be called from anywhere;
 //   - the order of a batch: Apply and ApplyMember, Publish, answer the proposers, Notify.
 //

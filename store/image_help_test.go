@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -126,4 +127,15 @@ func dumpNode(b *bytes.Buffer, n *tree.Node, path string) {
 	for child := range n.Children() {
 		dumpNode(b, child, path+"/"+child.Name())
 	}
+}
+
+// Restore replaces the whole state by the one that r holds: Prepare, and what it returns, in one step. On an error the store
+// is as it was, but for what Prepare says of the history.
+func (s *Store) Restore(r io.Reader) error {
+	install, err := s.Prepare(r)
+	if err != nil {
+		return err
+	}
+	install()
+	return nil
 }

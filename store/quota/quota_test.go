@@ -64,8 +64,13 @@ func TestPlanForeseesTheWeight(t *testing.T) {
 		var image bytes.Buffer
 		_, _ = s.Image().WriteTo(&image)
 		other := store.New(store.Options{})
-		if err := other.Restore(&image); err != nil || Used(other.View()) != Used(s.View()) {
-			t.Fatalf("restored: %d, want %d; %v", Used(other.View()), Used(s.View()), err)
+		install, err := other.Prepare(&image)
+		if err != nil {
+			t.Fatal(err)
+		}
+		install()
+		if Used(other.View()) != Used(s.View()) {
+			t.Fatalf("restored: %d, want %d", Used(other.View()), Used(s.View()))
 		}
 	})
 }

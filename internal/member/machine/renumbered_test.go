@@ -77,7 +77,7 @@ func (d disk) checkFirstStart(t *testing.T, entries testLog, renumbered bool, re
 	t.Helper()
 	file, s := filepath.Join(t.TempDir(), "db"), store.New(store.Options{})
 	must(t, os.WriteFile(file, d.database, 0o600))
-	must(t, s.Restore(bytes.NewReader(d.snapshot)))
+	d.restore(t, s)
 	o := Options{Store: s, Database: file, V3: v3db.Options{Logger: zap.NewNop()}, Logger: zap.NewNop()}
 	mend, err := New(o).MendCopy(entries, renumbered)
 	must(t, err)

@@ -87,7 +87,7 @@ func boot(t *testing.T, log *testLog, d disk) *replica {
 		must(t, os.WriteFile(file, d.database, 0o600))
 	}
 	if d.snapshot != nil {
-		must(t, s.Restore(bytes.NewReader(d.snapshot)))
+		d.restore(t, s)
 	}
 	m.Preview((*log)[d.index:])
 	must(t, m.Restored(d.index, uint64(len(*log))))
@@ -177,4 +177,14 @@ func (r *replica) bucket(name string) map[string]string {
 		})
 	}))
 	return content
+}
+
+// restore gives a store the disk's snapshot.
+func (d disk) restore(t testing.TB, s *store.Store) {
+	t.Helper()
+	install, err := s.Prepare(bytes.NewReader(d.snapshot))
+	if err != nil {
+		t.Fatal(err)
+	}
+	install()
 }
