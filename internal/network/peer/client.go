@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,9 +20,6 @@ import (
 // Client asks peer ports. It assumes nothing about who answers. A call lasts no longer than its context.
 type Client struct {
 	HTTP *http.Client
-	// OwnKey is the public key of a member that shares its certificate with nobody, or nil. It
-	// identifies a twin that runs a release without greetings.
-	OwnKey []byte
 	// Election is the member's election timeout, or 0.
 	Election time.Duration
 }
@@ -70,15 +66,7 @@ func (c Client) Greet(ctx context.Context, url string, g Greeting) (r Reply, err
 	}
 	r, err = c.Members(ctx, url)
 	r.Starting = resp.StatusCode == http.StatusServiceUnavailable
-	if resp.StatusCode == http.StatusNotFound && c.hasOwnKey(resp.TLS) {
-		r.Member, r.Active = g.Member, true
-	}
 	return r, err
-}
-
-func (c Client) hasOwnKey(other *tls.ConnectionState) bool {
-	return other != nil && len(other.PeerCertificates) > 0 &&
-		bytes.Equal(other.PeerCertificates[0].RawSubjectPublicKeyInfo, c.OwnKey)
 }
 
 // Request is a call to a peer port.

@@ -6,7 +6,6 @@ import (
 
 	"pando/internal/member/membership"
 	"pando/internal/network/netaddr"
-	"pando/internal/security/ca"
 )
 
 // maxFormer bounds the earlier peer URLs that a member remembers.
@@ -56,12 +55,4 @@ func (id *Identity) ClientURLs() []string {
 	id.mu.Lock()
 	defer id.mu.Unlock()
 	return id.urls.Client
-}
-
-// PeerKey is the public key of the member's peer port, or nil.
-func (id *Identity) PeerKey() []byte {
-	if c, err := id.Dir.Certificate(ca.MemberPair); err == nil {
-		return c.RawSubjectPublicKeyInfo
-	}
-	return nil
 }

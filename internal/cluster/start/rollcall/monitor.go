@@ -102,9 +102,6 @@ type process struct {
 
 // New returns the Monitor of a member whose log is open.
 func New(start *bootstrap.Start, member Member, links Links, client peer.Client, log *zap.Logger) *Monitor {
-	if start.Identity != nil {
-		client.OwnKey = start.Identity.PeerKey()
-	}
 	return &Monitor{
 		start: start, cfg: start.Config, member: member, links: links, client: client, log: log,
 		checked: make(chan struct{}), tips: make(chan []string, 1),
