@@ -25,3 +25,16 @@ func TestEscapesAreThoseOfJSON(t *testing.T) {
 		}
 	}
 }
+
+// The garbage collector rests during a start, so each buffer that is dropped adds to the peak of memory.
+func TestLongStringsShareOneBuffer(t *testing.T) {
+	long := `"` + strings.Repeat("v", 100_000) + `"`
+	d := newDecoder(strings.NewReader(long + ` "\ufffd" ` + long))
+	d.text()
+	first := &d.token[0]
+	d.text()
+	d.text()
+	if d.err != nil || &d.token[0] != first {
+		t.Errorf("the second long string has a buffer of its own (error: %v)", d.err)
+	}
+}
