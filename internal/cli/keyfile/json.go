@@ -2,6 +2,7 @@ package keyfile
 
 import (
 	"bytes"
+	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
 	"io"
@@ -44,14 +45,11 @@ func readJSON(original []byte) (values []*value, err error) {
 	for {
 		begin := r.offset
 		v, err := r.value()
-		if err == io.EOF {
-			if values != nil {
-				return values, nil
-			}
-			err = &jsontext.SyntacticError{Err: io.ErrUnexpectedEOF}
+		if err == io.EOF && values != nil {
+			return values, nil
 		}
-		if fault, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-			return nil, explain(syntaxError(fault, text, begin), text)
+		if _, faulty := errors.AsType[*jsontext.SyntacticError](err); faulty || err == io.EOF {
+			return nil, r.whyRefused(begin)
 		}
 		if err != nil {
 			return nil, err
@@ -60,16 +58,21 @@ func readJSON(original []byte) (values []*value, err error) {
 	}
 }
 
-// syntaxError describes the fault in the value that begins at an offset.
-func syntaxError(fault *jsontext.SyntacticError, text []byte, begin int) error {
-	reason, read := fault.Err.Error(), text[:min(int(fault.ByteOffset)+1, len(text))]
-	if errors.Is(fault, io.ErrUnexpectedEOF) {
-		reason, read = "unexpected end of JSON input", text
+// whyRefused describes the fault in the value that begins at an offset. Package json has the clearer
+// words, and of all that jsontext refuses in UTF-8 it accepts only half of a surrogate pair.
+func (r *jsonReader) whyRefused(begin int) error {
+	rest := r.text[begin:]
+	fault, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(rest, new(json.RawMessage)))
+	if !ok || json.NewDecoder(bytes.NewReader(rest)).Decode(new(json.RawMessage)) == nil { // more values may follow
+		next := len(r.text) - len(bytes.TrimLeft(r.text[r.offset:], ":, \t\r\n"))
+		return at(lineOf(r.text, next), `a \u escape is half of a surrogate pair, which UTF-8 cannot hold`)
 	}
-	if begin > 0 && !bytes.HasPrefix(bytes.TrimSpace(text[begin:]), []byte("{")) {
+	reason := fault.Error()
+	if begin > 0 && !bytes.HasPrefix(bytes.TrimSpace(rest), []byte("{")) {
 		reason = "text follows the end of the JSON value: " + reason
 	}
-	return at(lineOf(text, len(bytes.TrimRight(read, " \t\r\n"))), "%s", reason)
+	end := len(bytes.TrimRight(r.text[:begin+int(fault.Offset)], " \t\r\n"))
+	return explain(at(lineOf(r.text, end), "%s", reason), r.text)
 }
 
 // StrictJSON overwrites with blanks what people add to JSON and what has only one meaning: comments, a
