@@ -45,9 +45,6 @@ func Reports(m store.Member) bool { return m.Pando >= store.LevelChecked }
 // Repairs is false of a member whose record shows that it cannot repair another one.
 func Repairs(m store.Member) bool { return m.Pando >= levelTxn }
 
-// MayRunFirstRelease reports whether Pando 1.0 has written a member's record, or may start in its place.
-func MayRunFirstRelease(m store.Member) bool { return m.Pando == store.LevelV3 }
-
 // StartsFirstRelease reports whether a command is the one by which Pando 1.0 publishes its record.
 func StartsFirstRelease(c *store.Command) bool {
 	level, _ := store.PublishedLevel(c)
@@ -95,7 +92,7 @@ func (a Abilities) FullShares() bool { return a.records.Level() >= store.LevelCh
 // HasFirstRelease reports whether any member's record has the level of Pando 1.0. Entries are
 // then applied by this level, as they were when old logs were written.
 func (a Abilities) HasFirstRelease() bool {
-	return slices.ContainsFunc(a.members(), MayRunFirstRelease)
+	return slices.ContainsFunc(a.members(), func(m store.Member) bool { return m.Pando == store.LevelV3 })
 }
 
 // HasPando reports whether Pando has written any member's record.
