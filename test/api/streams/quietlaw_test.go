@@ -136,7 +136,7 @@ func (l *quietLife) write() {
 }
 
 func (l *quietLife) writeThroughV3() {
-	server.Do(l.t, l.peer.Endpoint, "DELETE", keys.Path("/b")) // a value there would be in the way
+	server.Do(l.t, l.peer.Endpoint, "DELETE", keys.Path("/b"))                   // a value there would be in the way
 	server.Send(l.t, "POST", l.peer.Endpoint+"/v3/kv/put", `{"key":"L2IvbmV3"}`) // /b/new
 }
 
