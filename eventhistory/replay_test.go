@@ -173,7 +173,7 @@ func TestLongHistoryTakesFewSteps(t *testing.T) {
 	b.set("/quiet")
 	b.wants(b.watch("/quiet", false, false, 1), events)
 	b.hub.searchLimit = filters + 1
-	w := &Watcher{hub: b.hub, place: place{path: "/quiet"}, from: eventsPerBlock}
+	w := &Watcher{hub: b.hub, path: "/quiet", from: eventsPerBlock}
 	if more, err := b.hub.accept(w); err != nil || more {
 		t.Fatalf("the search has stopped at %d: %v", w.from, err)
 	}
@@ -185,7 +185,7 @@ func TestClearedInBetween(t *testing.T) {
 	b := newBench(t, 4)
 	b.hub.searchLimit = 1
 	b.set("/other", "/other", "/other", "/other")
-	w := &Watcher{hub: b.hub, place: place{path: "/a"}, from: 1}
+	w := &Watcher{hub: b.hub, path: "/a", from: 1}
 	if more, err := b.hub.accept(w); err != nil || !more {
 		t.Fatal(more, err)
 	}

@@ -89,7 +89,7 @@ type dirNode struct {
 
 // newDir returns an empty directory. It keeps the name.
 func newDir(name string, a Attr, generation uint64) *Node {
-	d := &dirNode{directory: directory{generation: generation}}
+	d := &dirNode{generation: generation}
 	d.box = box{content: name, expiration: a.Expiration, changed: a.Modified}
 	d.Node = Node{created: a.Created, modified: a.Modified, name: uint32(len(name)), length: inDir}
 	return &d.Node

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,9 +25,7 @@ func (s machineFiles) write(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()
 	all := machineFiles{"proc/stat": twoProcessors, "proc/meminfo": oneGiB, "proc/7/stat": ""}
-	for name, text := range s {
-		all[name] = text
-	}
+	maps.Copy(all, s)
 	for name, text := range all {
 		file := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {

@@ -58,7 +58,7 @@ func (v *V2) AskOtherAPI(ctx context.Context, n *client.Node, choice SharedExpir
 	if err != nil || !now.Shared {
 		return err
 	}
-	o := ReadOptions{GetOptions: client.GetOptions{Quorum: true, NamesOnly: true}, Shared: choice}
+	o := ReadOptions{Quorum: true, NamesOnly: true, Shared: choice}
 	l, err := v.readShared(ctx, n.Key, o)
 	if IsMissing(err) && choice == AddSharedExpiry { // it has just gone, so its copy must not stay
 		limitTTL(n, 1)

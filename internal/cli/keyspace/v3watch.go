@@ -272,9 +272,9 @@ func (f *follower) remember(key string, exists bool) {
 
 // list visits the keys that are followed, remembers their names, and returns their revision.
 func (f *follower) list(ctx context.Context, namesOnly bool, visit func(*client.Node) error) (int64, error) {
-	d := &directory{prefix: Prefix(f.key), reader: reader{v: f.v, o: ReadOptions{
+	d := &directory{prefix: Prefix(f.key), v: f.v, o: ReadOptions{
 		GetOptions: client.GetOptions{Quorum: true}, NoValues: namesOnly, TTLs: f.o.TTLs && !namesOnly,
-	}}}
+	}}
 	var err, failed error
 	if f.o.Recursive {
 		err = d.open(ctx, f.key)

@@ -69,7 +69,7 @@ func TestJudge(t *testing.T) {
 		"2.3's directory":    {Facts{ClusterVersion: "2.3.0", Members: []Member{{Name: "m"}}}, Live, ""},
 		"begun":              {running("3.4.0", false, "3.4.23", "pando"), Begun, ""},
 		"a directory":        {Facts{ClusterVersion: "3.4.0", V3Auth: true}, Live, "3.4.44"},
-		"damage":             {Facts{Verdict: Verdict{Obstacles: []Obstacle{{Problem: "is damaged"}}}}, Impossible, "damaged"},
+		"damage":             {Facts{Obstacles: []Obstacle{{Problem: "is damaged"}}}, Impossible, "damaged"},
 		"lease checkpoints":  {configured("--experimental-enable-lease-checkpoint"), Stopped, "checkpoints"},
 		"IPv4 in brackets":   {brackets, Impossible, "member update"},
 		"v2 in v3":           {configured("--experimental-enable-v2v3=/v2"), Impossible, "v2v3"},
@@ -150,7 +150,7 @@ func TestDifferencesDependOnTheVersion(t *testing.T) {
 		"etcdctl backup":  {"3.3.15 3.5.33", "2.3.8 3.6.0"},
 		"--user root":     {"3.2.27 3.4.23", "2.3.8"},
 	} {
-		for _, version := range strings.Fields(c.with + " " + c.without) {
+		for version := range strings.FieldsSeq(c.with + " " + c.without) {
 			f := Facts{ClusterVersion: version[:3] + ".0", Members: []Member{{Version: version}}, V2Keys: true, V3Auth: true}
 			named := strings.Contains(fmt.Sprint(Judge(f).Differences), text)
 			if named != strings.Contains(c.with, version) {
@@ -168,7 +168,7 @@ func TestPandosVersionIsNotTakenForEtcds(t *testing.T) {
 }
 
 func TestStoppedMoveNeedsNoReachOfTheOtherMembers(t *testing.T) {
-	far := Member{Name: "far", Condition: Condition{Unreached: errors.New("no route")}}
+	far := Member{Name: "far", Unreached: errors.New("no route")}
 	r := Judge(Facts{Running: true, ClusterVersion: "3.6.0", Members: []Member{{Name: "m", Version: "3.6.4"}, far, far}})
 	if r.Move != Stopped || len(r.Obstacles) != 0 || len(r.Unchecked) != 2 {
 		t.Errorf("%+v", r)

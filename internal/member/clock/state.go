@@ -109,7 +109,7 @@ func (s *state) read() reading {
 // reply answers a question. term is the one in which the member leads, or 0.
 func (s *state) reply(q question, term uint64) reading {
 	if q.after(s.version) && q.Epoch != s.Epoch {
-		*s = state{knowledge: knowledge{version: q.version}, now: s.now, base: s.now.base()}
+		*s = state{version: q.version, now: s.now, base: s.now.base()}
 	}
 	r := s.read()
 	r.Leads = term != 0 && s.leads == term

@@ -32,7 +32,7 @@ func (c Client) Limit(usual time.Duration) time.Duration { return wait.Stretch(u
 
 // Members reads /members, which every etcd and every release has.
 func (c Client) Members(ctx context.Context, url string) (Reply, error) {
-	r := Reply{Sighting: Sighting{At: url}}
+	r := Reply{At: url}
 	resp, err := c.Get(ctx, "/members", &r.Members, url)
 	if err != nil {
 		return r, err

@@ -106,7 +106,7 @@ type State struct {
 // Now returns the current state. It means nothing until the log has been replayed.
 func (g *Guard) Now() State {
 	if g.o.Member == nil {
-		return State{Passwords: Passwords{V3: g.passwordsV3()}}
+		return State{V3: g.passwordsV3()}
 	}
 	return g.At(g.o.Member.View())
 }

@@ -179,7 +179,7 @@ func beginByForce(c *cluster, early func()) {
 // That begin never starts the second member, so the cluster gets no founding mark.
 func runProgram(t *testing.T, program harness.Options) (peerPort string, begin func(*cluster, func())) {
 	_, peerPort, _ = net.SplitHostPort(harness.FreeAddr(t))
-	plan := &cluster{t: t, options: options{peerPort: peerPort}}
+	plan := &cluster{t: t, peerPort: peerPort}
 	var running []*harness.Server
 	for _, m := range plan.founders(3) {
 		program.Name, program.Dir, program.Bootstrap = m.name, m.dir, m.bootstrap
