@@ -86,13 +86,14 @@ endif
 # A test that lacks a program is skipped here even if CI is set, because this target installs nothing.
 # The slowest packages start first. GOGC saves the test processes a sixth of their CPU time, and does not reach the servers.
 SHORT = CI= GOGC=400 $(TEST) -p $(JOBS) -parallel $(JOBS)
-.PHONY: test test-short
 # Each package costs a link, so a new package joins this list only by replacing another.
+MAIN = $(addprefix pando/,test/conformance raft test/data/kill test/tour raft/wal httpapi/internal/keysapi httpapi \
+	store store/quota snapshot eventhistory tree ttl)
+.PHONY: test test-short
 test: tested-binary ## etcd's recorded responses, the core's units, the simulation, kill -9, and three members; needs only Go
-	@$(SHORT) $(addprefix ./,test/conformance raft test/data/kill test/tour raft/wal httpapi/internal/keysapi httpapi \
-		store store/quota snapshot eventhistory tree ttl)
-test-short: tested-binary ## the short tests of every package, without those of the harness and the benchmarks; needs only Go
-	@$(SHORT) $(filter-out pando/test/bench% pando/test/harness/%,$(call with-tests,./raft ./test/... ./...))
+	@$(SHORT) $(MAIN)
+test-short: tested-binary ## the product's and the suites' short tests; AFTER_TEST=yes omits those of make test; needs only Go
+	@$(SHORT) $(filter-out pando/test/bench% pando/test/harness/% $(if $(AFTER_TEST),$(MAIN)),$(call with-tests,./raft ./test/... ./...))
 
 # A Mac runs this target, with GNU make 3.81.
 .PHONY: smoke

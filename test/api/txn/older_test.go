@@ -100,5 +100,6 @@ func TestOlderMemberGetsASnapshot(t *testing.T) {
 }
 
 func TestRefusedSwapWithoutTransactions(t *testing.T) {
+	need.Full(t)
 	inBothAPIs(t, server.Release(t, "1.0.0"), swapKeysAndDirectories)
 }

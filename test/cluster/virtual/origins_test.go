@@ -44,6 +44,7 @@ var origins = []origin{
 		return harness.Options{Binary: "etcd", Args: []string{"--enable-v2"}}
 	}},
 	{name: "1.0.0", program: func(t testing.TB) harness.Options { // a release without a founding mark
+		need.Full(t)
 		return harness.Options{Binary: harness.Release(t, "1.0.0")}
 	}},
 }

@@ -68,7 +68,7 @@ func TestRecordCluster(t *testing.T) {
 // TestEveryClusterContinues upgrades each recorded cluster with all its members stopped. The clusters
 // have the same addresses, so they run one at a time.
 func TestEveryClusterContinues(t *testing.T) {
-	need.Long(t)
+	need.Full(t)
 	need.Test(t, netns.Own())
 	for _, name := range fixtures.EveryCluster(t) {
 		t.Run(name, func(t *testing.T) { clusterContinues(t, fixtures.Unpack(t, name)) })
