@@ -20,11 +20,11 @@ func Package(t testing.TB) string {
 	return built(t, ownPackage)
 }
 
-// Package13 returns the path of the .deb of Pando 1.3.0. It is built from this repository's history,
+// LastPackage returns the path of the last release's .deb. It is built from this repository's history,
 // once for all checkouts. Without that commit the test is skipped, as by Release.
-func Package13(t testing.TB) string {
+func LastPackage(t testing.TB) string {
 	t.Helper()
-	commit, gitDir := commitOf(t, "1.3.0"), built(t, repository)
+	commit, gitDir := commitOf(t, LastVersion()), built(t, repository)
 	return built(t, func() (string, error) {
 		return makePackage(commit, `[ ! -e pando.deb ] || exit 0
 			rm -rf source; mkdir source; git "$1" archive "$2" | tar -x -C source

@@ -6,14 +6,14 @@
 //
 //   - A cluster moves from Debian's etcd to Pando, and keeps its data when the etcd package is purged.
 //     In another test, a member goes back to etcd.
-//   - A cluster runs 1.3.0 as etcd.service, and is upgraded. It moves to Pando's own unit by the
-//     commands that the upgrade prints. It is then killed, booted before its disks are mounted,
+//   - A cluster runs the last release as etcd.service, and is upgraded. It moves to Pando's own unit by
+//     the commands that the upgrade prints. It is then killed, booted before its disks are mounted,
 //     restored from a bucket, purged and installed again.
 //   - A server starts inside the sandbox of its systemd unit before its disk is mounted.
 //   - A single server grows to three members, which are rebooted. The recipes for emergencies run with
 //     the data on a mount point.
 //   - The unit restarts a server that has exited.
-//   - A secure cluster of 1.3.0 is upgraded while Patroni uses it.
+//   - A secure cluster of the last release is upgraded while Patroni uses it.
 //
 // In the first two scenarios, a client writes through both APIs, and every member must have every
 // acknowledged write afterwards. That check has two limits. Before the test destroys the disks for the
@@ -21,5 +21,5 @@
 // a power cut, because unsynced writes survive in the host's cache.
 //
 // PANDO_TEST_PACKAGE names the .deb to install. By default `make release` builds it with the installed
-// Go. The package of 1.3.0 is built once, from the git history.
+// Go. The last release's package is built once, from the git history.
 package deployed

@@ -19,16 +19,16 @@ import (
 	"pando/test/harness/server"
 )
 
-// TestLifeOfACluster begins with etcd and the guide of 1.3.0, which had Pando run as etcd.service.
+// TestLifeOfACluster begins with etcd, and then lets the last release run as etcd.service.
 func TestLifeOfACluster(t *testing.T) {
 	need.Test(t, need.Rclone())
 	network, machines, c := startEtcds(t)
 	for _, m := range machines {
-		install13(t, m)
-		replaceEtcdBy13(t, m)
+		installLastRelease(t, m)
+		runAsEtcdsService(m)
 	}
 	finishMove(t, machines[0])
-	c.check("the move to 1.3.0")
+	c.check("the move to the last release")
 
 	for _, m := range machines {
 		leaveEtcdsService(t, m, upgrade(t, m, "etcd"))
@@ -66,14 +66,10 @@ func TestLifeOfACluster(t *testing.T) {
 	c.check("a removal and a new installation")
 }
 
-// replaceEtcdBy13 follows the guide that 1.3.0 has installed. That text has no names, but never changes.
-func replaceEtcdBy13(t *testing.T, m *hosts.Machine) {
-	const page = "/usr/share/doc/pando/docs/migration.md"
-	_, section, _ := strings.Cut(string(must.Read(t, m.Path(page))), "# Replace a single server\n")
-	section, _, _ = strings.Cut(section, "\n##")
-	for _, block := range manual.Parse(page, section) {
-		m.Run(block.Text)
-	}
+// runAsEtcdsService keeps etcd's service, with its settings, user and data, and changes only the program.
+func runAsEtcdsService(m *hosts.Machine) {
+	appendTo(m, "/etc/systemd/system/etcd.service.d/pando.conf", "[Service]", "ExecStart=", "ExecStart=pando $DAEMON_ARGS")
+	m.Run("systemctl stop etcd; systemctl daemon-reload; systemctl start etcd")
 	m.Await(health, "true")
 }
 

@@ -48,8 +48,8 @@ func install(t *testing.T, m *hosts.Machine) string {
 	return m.Run("exec 2>&1; " + line)
 }
 
-func install13(t *testing.T, m *hosts.Machine) {
-	upload(t, m, server.Package13(t), "earlier.deb")
+func installLastRelease(t *testing.T, m *hosts.Machine) {
+	upload(t, m, server.LastPackage(t), "earlier.deb")
 	m.Run("apt install ./earlier.deb")
 }
 

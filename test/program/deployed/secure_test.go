@@ -34,14 +34,14 @@ done
 chmod +x /tmp/bin/*; PATH=/tmp/bin:$PATH
 `
 
-// TestSecureCluster forms a cluster of 1.3.0 by the manual, and starts Patroni on it. The cluster is
-// then upgraded, and loses its first machine.
+// TestSecureCluster forms a cluster of the last release by the manual, and starts Patroni on it. The
+// cluster is then upgraded, and loses its first machine.
 func TestSecureCluster(t *testing.T) {
 	need.Test(t, need.Program("patroni"))
 	network, machines := startMachines(t, 3)
 	a, b, c := machines[0], machines[1], machines[2]
 	for _, m := range machines {
-		install13(t, m)
+		installLastRelease(t, m)
 	}
 	follow(t, machines, "secure-packages")
 	b.Await(voters, "3")

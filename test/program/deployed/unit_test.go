@@ -56,3 +56,17 @@ func TestUpgradeObeysThePolicy(t *testing.T) {
 	m.Run("test " + process + " = " + before)
 	says(t, m.Run("sed -i s/101/0/ /usr/sbin/policy-rc.d; "+configureAgain), "restarted, and healthy")
 }
+
+// A playbook has to halt at the first member that does not survive its upgrade, also at a second try.
+func TestUpgradeFailsIfTheServiceKeepsExiting(t *testing.T) {
+	m := startServer(t)
+	const configureAgain = "/var/lib/dpkg/info/pando.postinst configure 2>&1"
+	configure(m, "PANDO_HEARTBEAT_INTERVAL=abc")
+	// The script leaves a service alone while it starts, so no retry of systemd may meet the second try.
+	appendTo(m, "/etc/systemd/system/pando.service.d/override.conf", "[Service]", "RestartSec=1h")
+	for range 2 {
+		says(t, m.Run("! "+configureAgain), "Upgrade no other member")
+	}
+	m.Run("sed -i /HEARTBEAT/d /etc/default/pando; " + configureAgain)
+	m.Await("pando get /k", "kept")
+}
