@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -36,26 +36,19 @@ func TestPassingErrorAtAStartDamagesNoFile(t *testing.T) {
 	r.close()
 	commands, files := r.sm.texts(), dataFiles(original)
 
-	for failing := int64(1); ; failing++ {
+	// damagesNothing returns false if a start has fewer calls than first.
+	damagesNothing := func(first int, lasting bool) bool {
 		dir := t.TempDir()
 		if err := os.CopyFS(dir, os.DirFS(original)); err != nil {
 			t.Fatal(err)
 		}
-		var calls atomic.Int64
-		var failed atomic.Pointer[fsystest.Call]
-		faulty := fsystest.Hook(nosync.FS, func(c fsystest.Call) error {
-			if calls.Add(1) != failing {
-				return nil
-			}
-			failed.Store(&c)
-			return syscall.EMFILE
-		})
-		if node, err := Start(config(faulty, dir), &list{}); err == nil {
+		fault := &passingFault{first: first, lasting: lasting}
+		if node, err := Start(config(fsystest.Hook(nosync.FS, fault.before), dir), &list{}); err == nil {
 			node.Close()
 		}
-		call := failed.Load()
+		call := fault.failed
 		if call == nil {
-			return
+			return false
 		}
 		again := launch(t, config(nosync.FS, dir)).ready()
 		again.close()
@@ -67,7 +60,40 @@ func TestPassingErrorAtAStartDamagesNoFile(t *testing.T) {
 				t.Fatalf("after %v failed, %s is gone", call, name)
 			}
 		}
+		return true
 	}
+	for _, lasting := range []bool{false, true} {
+		first := 1
+		for damagesNothing(first, lasting) {
+			first++
+		}
+	}
+}
+
+// passingFault fails one call. If it is lasting, each repetition of that call fails too, because a
+// start tries some files twice.
+type passingFault struct {
+	first   int
+	lasting bool
+
+	mu     sync.Mutex
+	calls  int
+	failed *fsystest.Call
+}
+
+func (f *passingFault) before(c fsystest.Call) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.calls++
+	if f.calls == f.first {
+		f.failed = &c
+		return syscall.EMFILE
+	}
+	repeated := f.failed != nil && f.failed.Kind == c.Kind && f.failed.Name == c.Name
+	if f.lasting && repeated {
+		return syscall.EMFILE
+	}
+	return nil
 }
 
 // dataFiles returns the names of the snapshots and of the log's segments.
