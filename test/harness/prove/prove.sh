@@ -78,12 +78,13 @@ work() {
 bash -c "$PREPARE"
 set -m
 trap 'kill -- $(jobs -p | sed "s/^/-/"); wait; exit 1' INT TERM HUP
+# The mutants run alone, because they plant bugs in the binaries that all tests share. They run first, because no later fix repeats them.
+work test-mutants &
+wait
 mapfile -t shortest < <(printf '%s\n' "${jobs[@]}" | tac)
 work "${machines[@]}" "${jobs[@]}" &
 work "${jobs[@]}" &
 work "${shortest[@]}" &
-wait
-work test-mutants & # alone, because it plants bugs in the binaries that all tests share
 wait
 
 status=0
