@@ -43,13 +43,10 @@ func (p *primary) remainingHere(ctx context.Context, id int64) (int64, error) {
 		return 0, lease.ErrLeaseNotFound
 	}
 	left := found.Remaining()
-	switch {
-	case found.Demoted(): // another member leads since a moment ago, and here it lasts for ever
+	if found.Demoted() { // another member leads since a moment ago, and here it lasts for ever
 		return 0, lease.ErrNotPrimary
-	case left <= 0:
-		return 0, lease.ErrLeaseNotFound
 	}
-	return int64(left.Seconds()), nil
+	return max(0, int64(left.Seconds())), nil // a due lease is not gone yet: a new leader would save it
 }
 
 // endLeases ends leases whenever this member leads, until Close.

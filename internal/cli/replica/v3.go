@@ -173,16 +173,21 @@ func (r *v3Replica) follow(ctx context.Context, lease *trackedLease) error {
 	}
 	seen := !lease.expires.IsZero()
 	originalIsThere := seen && lease.standsFor == "" && source.GrantedTTL > lease.granted
+	revoked := source.TTL < 0 && source.GrantedTTL == 0 // a lease that is only due may outlive its leader
 	switch {
-	case source.TTL < 0, there.TTL < 0 && originalIsThere:
+	case revoked, there.TTL < 0 && originalIsThere:
 		return r.end(ctx, lease)
 	case there.TTL < 0:
 		lease.created, lease.lapsed = true, lease.lapsed || seen // also if the response gets lost
 		_, err = r.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: lease.id, TTL: source.GrantedTTL + 1})
-		if err != nil && !errors.Is(err, rpctypes.ErrLeaseExist) {
+		there.TTL = source.GrantedTTL + 1
+		if errors.Is(err, rpctypes.ErrLeaseExist) { // another mirror was faster, or the old copy is about to end
+			there.TTL, err = r.keepAlive(ctx, lease.id)
+		}
+		if err != nil {
 			return err
 		}
-		lease.isCopy, lease.granted, there.TTL = true, source.GrantedTTL+1, source.GrantedTTL+1
+		lease.isCopy, lease.granted = true, source.GrantedTTL+1
 	default:
 		lease.isCopy, lease.granted = there.GrantedTTL > source.GrantedTTL, there.GrantedTTL
 		if lease.isCopy {

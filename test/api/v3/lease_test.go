@@ -63,6 +63,25 @@ func TestLeases(t *testing.T) {
 	}
 }
 
+// A lease that is due may still be saved by a new leader, so it must not be reported as gone.
+func TestALeaseIsGoneOnlyWithItsKeys(t *testing.T) {
+	t.Parallel()
+	c, ctx := connect(t, start(t, "")), server.Context(t)
+	var lease *clientv3.LeaseGrantResponse
+	timing.Outrun(t, 2*time.Second, func(timer *timing.Timer) error {
+		lease = grantFor(t, c, timer.Seconds())
+		_, err := c.Put(ctx, "key", "", clientv3.WithLease(lease.ID))
+		return err
+	})
+	server.Until(t, "the lease is gone", func() bool {
+		left, err := c.TimeToLive(ctx, lease.ID)
+		return err == nil && left.TTL < 0
+	})
+	if r, err := c.Get(ctx, "key"); err != nil || r.Count != 0 {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
+
 // expires gives a key a short lease and renews it once. The key has to be deleted in the next
 // revision, and not before the lease has ended.
 func expires(t *testing.T, c *clientv3.Client, key string) {
