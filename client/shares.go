@@ -22,25 +22,26 @@ func (c *Client) Shares(ctx context.Context) ([]string, error) {
 // Share lets a directory belong to the v3 API as well. keep is "v2" or "v3", the API whose keys win where both have some; "" refuses
 // that, unless they are equal. A large directory takes seconds, so only ctx limits the wait.
 func (c *Client) Share(ctx context.Context, dir, keep string) error {
+	return c.changeShare(ctx, http.MethodPut, dir, keep)
+}
+
+// EndShare ends that. Both APIs keep a copy, so it is refused if only one of them protects the keys.
+// A key that expired through one API goes on expiring in both.
+func (c *Client) EndShare(ctx context.Context, dir string) error {
+	return c.EndShareKeeping(ctx, dir, "")
+}
+
+// EndShareKeeping ends it and leaves the keys to one API, "v2" or "v3". The other's copy is removed. With "", it is EndShare.
+func (c *Client) EndShareKeeping(ctx context.Context, dir, keep string) error {
+	return c.changeShare(ctx, http.MethodDelete, dir, keep)
+}
+
+func (c *Client) changeShare(ctx context.Context, method, dir, keep string) error {
 	target := pathBelow(sharesPath, dir)
 	if keep != "" {
 		target += "?keep=" + url.QueryEscape(keep)
 	}
-	return c.exchange(ctx, request{method: http.MethodPut, path: target, watch: true}, nil)
-}
-
-// EndShare ends that. Both APIs keep a copy, so it is refused if only one of them protects the keys.
-// A key has its TTL or its lease in only one API, so its copy in the other API becomes permanent.
-// `pando share --end` prevents that.
-func (c *Client) EndShare(ctx context.Context, dir string) error {
-	return c.document(ctx, http.MethodDelete, pathBelow(sharesPath, dir), nil, nil)
-}
-
-// EndShareKeeping ends it and leaves the keys to one API, "v2" or "v3". The other's copy is removed.
-// As with EndShare, a key that expired through the other API becomes permanent.
-func (c *Client) EndShareKeeping(ctx context.Context, dir, keep string) error {
-	target := pathBelow(sharesPath, dir) + "?keep=" + url.QueryEscape(keep)
-	return c.exchange(ctx, request{method: http.MethodDelete, path: target, watch: true}, nil)
+	return c.exchange(ctx, request{method: method, path: target, watch: true}, nil)
 }
 
 // Directory is how often the keys of a directory at the top were asked for, by API.

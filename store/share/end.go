@@ -22,6 +22,26 @@ func EndsSharing(c *store.Command) bool {
 	return (c.Method == store.MethodPando || c.Method == store.MethodShareStep) && c.Val == valueUnshare
 }
 
+// Orphans lists the copies that a command which ends a share would make permanent. revision is that
+// of the v3 side, and leaseTTL returns 0 for a key without a lease.
+func (s *Sharing) Orphans(c store.Command, revision uint64, leaseTTL func(key string) int64) (all []store.Orphan) {
+	st, keep := s.Applied(), c.PrevValue
+	for key, value := range st.filesFrom(c.Path, c.Path+"/") {
+		if _, copied := followed(st.pending, Write{Key: key}); !copied || !st.Has(key) {
+			break
+		}
+		n := s.node(key)
+		expiration, ttl := earlier(n.Expiration(), st.dirExpiration(key)), leaseTTL(key)
+		switch {
+		case expiration != 0 && ttl == 0 && keep != KeepV2:
+			all = append(all, store.Orphan{Key: key, InV3: true, Index: revision, Expiration: expiration})
+		case expiration == 0 && ttl != 0 && keep != KeepV3:
+			all = append(all, store.Orphan{Key: key, Value: value, Index: n.Modified(), LeaseTTL: ttl})
+		}
+	}
+	return all
+}
+
 // End carries out a command of Ends. A pending share ends where it is.
 func (s *Sharing) End(c store.Command) store.Result {
 	if recorded := s.store.ForgetShare(c.Path); !recorded && !s.isShared(c.Path) {

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"path"
 	"strings"
 
@@ -49,18 +50,22 @@ func (st State) WouldExpire(c *store.Command) (t Tally) {
 }
 
 // Expires reports whether a path is a directory with a TTL, or lies below such a directory.
-func (st State) Expires(key string) bool {
+func (st State) Expires(key string) bool { return st.dirExpiration(key) != 0 }
+
+// dirExpiration returns the earliest expiration of the directories on a path, and 0 if none has a TTL.
+func (st State) dirExpiration(key string) (earliest int64) {
 	n := store.Keys(st.root, "")
 	for name := range strings.SplitSeq(strings.TrimPrefix(key, "/"), "/") {
 		if n = n.Child(name); n == nil || !n.Dir() {
-			return false
+			break
 		}
-		if n.Expiration() != 0 {
-			return true
-		}
+		earliest = earlier(earliest, n.Expiration())
 	}
-	return false
+	return earliest
 }
+
+// earlier returns the expiration that comes first. 0 never comes.
+func earlier(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // add counts the keys at and below a node, which may be nil. expires says whether a directory above
 // the node has a TTL.

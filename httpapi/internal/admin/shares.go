@@ -12,6 +12,7 @@ import (
 
 	"pando/httpapi/internal/gate"
 	"pando/httpapi/internal/wire"
+	"pando/internal/member/clock"
 	"pando/internal/security/access"
 	"pando/store"
 	"pando/store/compat"
@@ -23,6 +24,8 @@ type Shares struct {
 	Server    Member
 	Guard     *access.Guard
 	OpenV3    func(context.Context) error
+	LeaseKey  func(ctx context.Context, key string, revision, seconds int64) error
+	Clock     *clock.Clock
 	Fail      gate.FailFunc // errors have the form of the keys API
 	ClusterID uint64
 }
@@ -88,7 +91,7 @@ func (s *Shares) end(ctx context.Context, dir, keep string) error {
 	if keep != "" {
 		command = share.EndsKeeping(dir, keep)
 	}
-	return s.propose(access.Require(ctx, check), command)
+	return s.propose(access.Require(context.WithoutCancel(ctx), check), command) // only the result names the orphans
 }
 
 func (s *Shares) mayEnd(v *store.View, dir, keep string) error {
@@ -108,8 +111,11 @@ func (s *Shares) mayEnd(v *store.View, dir, keep string) error {
 
 func (s *Shares) propose(ctx context.Context, c store.Command) error {
 	result, err := s.Server.Do(ctx, c)
-	if err == nil && result.Err != nil {
+	if err != nil {
+		return err
+	}
+	if result.Err != nil {
 		return result.Err
 	}
-	return err
+	return s.expireOrphans(result.Orphans)
 }

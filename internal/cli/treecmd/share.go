@@ -35,7 +35,7 @@ func Share(f *flags.Set) session.Action {
 		switch {
 		case len(words) == 0:
 		case *end:
-			err = endShare(ctx, s, c, endpoint.KeyName(words[0]), *keep)
+			err = c.EndShareKeeping(ctx, endpoint.KeyName(words[0]), *keep)
 		case *force:
 			err = c.Share(ctx, endpoint.KeyName(words[0]), *keep)
 		default:

@@ -14,7 +14,11 @@ const etcdPublishes = "cluster_member_attr_set"
 func (m *Machine) Sharing() *share.Sharing { return m.share }
 
 // applySharing begins or ends the sharing of a directory.
-func (m *Machine) applySharing(index, term uint64, c store.Command) (store.Result, error) {
+func (m *Machine) applySharing(index, term uint64, c store.Command) (result store.Result, err error) {
+	if share.EndsSharing(&c) {
+		orphans := m.share.Orphans(c, uint64(m.v3.KV().Rev()), m.v3.Lessor().TTLOf) // while both copies exist
+		defer func() { result.Orphans = orphans }()
+	}
 	if share.EndsSharing(&c) && c.Method == store.MethodPando {
 		return m.share.End(c), nil
 	}

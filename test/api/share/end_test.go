@@ -1,12 +1,17 @@
 package share
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"pando/client"
 	"pando/test/harness/keys"
 	"pando/test/harness/must"
 	"pando/test/harness/server"
@@ -27,12 +32,8 @@ func TestEndedShareMakesNoKeyPermanent(t *testing.T) {
 			_, err = b.v3.Put(ctx, "/s/leased", "1", clientv3.WithLease(lease.ID))
 			must.Succeed(t, err)
 
-			end := []string{"--endpoints", s.Endpoint, "share", "--end", shared}
-			if keep != "" {
-				end = append(end, "--keep", keep)
-			}
-			if out := server.Pando(t, end...); strings.Contains(out, "permanent") {
-				t.Error(out)
+			if a := server.Do(t, s.Endpoint, http.MethodDelete, "/v2/shares"+shared+"?keep="+keep); !a.OK() {
+				t.Fatal(a)
 			}
 			check := func(api, key string, ttl int64) {
 				if (ttl > 800 && ttl <= 1000) == (key == "/s/permanent") {
@@ -60,5 +61,63 @@ func TestEndedShareMakesNoKeyPermanent(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Locks come and go while the share ends. No copy may stay for ever, and no permanent key may expire.
+func TestShareEndsAmidWrites(t *testing.T) {
+	t.Parallel()
+	b, s := startShared(t, server.Options{})
+	ctx := server.Context(t)
+	lease, err := b.v3.Grant(ctx, 1000)
+	must.Succeed(t, err)
+	v2, err := client.New(client.Config{Endpoints: []string{s.Endpoint}, Timeout: server.Patience})
+	must.Succeed(t, err)
+	writes := map[string]func(key string) error{
+		"ttl": func(key string) error {
+			_, err := v2.Set(ctx, key, "", client.SetOptions{TTL: time.Hour})
+			return err
+		},
+		"leased": func(key string) error {
+			_, err := b.v3.Put(ctx, key, "", clientv3.WithLease(lease.ID))
+			return err
+		},
+		"permanent": func(key string) error {
+			_, err := b.v3.Put(ctx, key, "")
+			return err
+		},
+	}
+	var ended atomic.Bool
+	var written atomic.Int64
+	var writers sync.WaitGroup
+	for kind, write := range writes {
+		writers.Go(func() {
+			for !ended.Load() {
+				if err := write(fmt.Sprint(shared, "/", kind, written.Add(1))); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	server.Until(t, "more orphans than one batch", func() bool { return written.Load() > 600 || t.Failed() })
+	err = v2.EndShare(ctx, shared)
+	ended.Store(true)
+	writers.Wait()
+	must.Succeed(t, err)
+
+	inV2, err := v2.Get(ctx, shared, client.GetOptions{})
+	must.Succeed(t, err)
+	for _, n := range inV2.Node.Nodes {
+		if (n.Expiration == nil) != strings.Contains(n.Key, "permanent") {
+			t.Errorf("%s has a TTL of %d in v2", n.Key, n.TTL)
+		}
+	}
+	inV3, err := b.v3.Get(ctx, shared, clientv3.WithPrefix())
+	must.Succeed(t, err)
+	for _, kv := range inV3.Kvs {
+		if (kv.Lease == 0) != strings.Contains(string(kv.Key), "permanent") {
+			t.Errorf("v3 has %v", kv)
+		}
 	}
 }
