@@ -145,8 +145,5 @@ func TestEmptyRangeAsIn10(t *testing.T) {
 	d, _ := sharing(t, filepath.Join(t.TempDir(), "db"), 4)
 	mustApply(t, d, putting("/s/a", "1"))
 	r := inOneTxn(deleting("/s/a", "/s/a"), putting("/s/a/b", "2"))
-	if d.checkShared(r, d.sharing.Published(), d.kv) == nil {
-		t.Error("it would be proposed")
-	}
 	mustApply(t, d, r)
 }

@@ -42,9 +42,6 @@ type Proposal struct {
 // Begin reserves room for a request. The refusal has etcd's text and nothing more, because clients
 // compare it, so the log says what to do. Without memory, the ranges of a transaction are not read.
 func (p Preflight) Begin(ctx context.Context, r *pb.InternalRaftRequest, memory Memory) (Proposal, error) {
-	if err := p.checkShared(ctx, r); err != nil {
-		return Proposal{}, err
-	}
 	if err := p.checkRevocation(r); err != nil {
 		return Proposal{}, err
 	}
@@ -93,19 +90,6 @@ func (p Proposal) End() {
 	if p.asked != nil {
 		p.db.asked.Delete(p.asked.ID)
 	}
-}
-
-// checkShared is Database.checkShared before the proposal, for the transactions that Pando 1.0 judges
-// wrongly. While a member's record has its level, all members apply them as it does.
-func (p Preflight) checkShared(ctx context.Context, r *pb.InternalRaftRequest) error {
-	d := p.db
-	if !d.sharing.Lax() || !d.sharing.Any() || !anyOp(r.Txn, deletesEmptyRange) {
-		return nil
-	}
-	if err := p.member.ReadBarrier(ctx); err != nil {
-		return err
-	}
-	return d.checkShared(r, d.sharing.Published(), d.kv)
 }
 
 // Encode is the inverse of Decode. It also takes names that are not UTF-8.

@@ -29,11 +29,6 @@ func anyOp(t *pb.TxnRequest, matches func(*pb.RequestOp) bool) bool {
 	return slices.ContainsFunc(t.GetSuccess(), found) || slices.ContainsFunc(t.GetFailure(), found)
 }
 
-func deletesEmptyRange(op *pb.RequestOp) bool {
-	r := op.GetRequestDeleteRange()
-	return IsEmptyRange(r.GetKey(), r.GetRangeEnd())
-}
-
 func isRange(op *pb.RequestOp) bool { return op.GetRequestRange() != nil }
 
 func callerOf(r *pb.InternalRaftRequest) *auth.AuthInfo {

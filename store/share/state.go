@@ -30,10 +30,6 @@ func (s *Sharing) Published() State {
 	return State{root: v.Root(), dirs: v.Shares, pending: v.Pending}
 }
 
-// Lax reports whether entries are admitted by the rules of Pando 1.0, which let too much through.
-// The proposer has to ask Published then. Any goroutine may call it.
-func (s *Sharing) Lax() bool { return !compat.Published(s.store.View()).FullShares() }
-
 // Has reports whether a key is in a shared directory.
 func (st State) Has(key string) bool {
 	_, ok := dirOf(st.dirs, key)
