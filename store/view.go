@@ -84,16 +84,20 @@ func (v *View) CountAuthLookup() { v.stats.count(opGet, v.authKnown) }
 // KeySpace is the size of what is below the root of the keys: files, directories, hidden ones too.
 func (v *View) KeySpace() tree.Size { return v.root.Child(keysPrefix[1:]).Below() }
 
-// HasKeys reports whether a directory has a key at any depth. Empty directories do not count, because
-// `pando lock` leaves one.
-func (v *View) HasKeys(path string) bool {
+// HasKeys reports whether a directory has a key at any depth, outside some directories of clients' keys.
+// Empty directories do not count, because `pando lock` leaves one.
+func (v *View) HasKeys(path string, except ...string) bool {
+	skipped := map[*tree.Node]bool{}
+	for _, dir := range except {
+		skipped[Keys(v.root, dir)] = true
+	}
 	dir, missing := v.Lookup(path)
-	return missing == nil && hasKeys(dir)
+	return missing == nil && hasKeys(dir, skipped)
 }
 
-func hasKeys(dir *tree.Node) bool {
+func hasKeys(dir *tree.Node, skipped map[*tree.Node]bool) bool {
 	for child := range dir.Children() {
-		if !child.Dir() || hasKeys(child) {
+		if !child.Dir() || (!skipped[child] && hasKeys(child, skipped)) {
 			return true
 		}
 	}

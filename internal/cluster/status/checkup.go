@@ -10,7 +10,6 @@ import (
 	"pando/internal/security/auth"
 	"pando/internal/wait"
 	"pando/store"
-	"pando/tree"
 )
 
 // question is the body of a request for a member's status. Earlier releases send none, and ignore it.
@@ -65,7 +64,7 @@ func (r *Reporter) checkup(ctx context.Context) overview.Status {
 	openV2, openV3 := *now.ServesV2 && (!passwords.V2 || now.GuestWrites), r.Gate.Serves() && !passwords.V3
 	now.PasswordsProtect = passwords.Any() && !openV2 && !openV3
 	v := r.Member.View()
-	now.UnprotectedV2 = passwords.V3 && !passwords.V2 && openV2 && hasUnsharedV2Key(v)
+	now.UnprotectedV2 = passwords.V3 && !passwords.V2 && openV2 && v.HasKeys(store.KeysPrefix, v.Shares...)
 	now.UnprotectedV3 = passwords.V2 && openV3 && r.Member.Database().HasKeys(v.Shares...)
 	now.Overdue = map[string]float64{}
 	for _, c := range r.Ports.ReviewCertificates() {
@@ -100,25 +99,4 @@ func (r *Reporter) reachedLimit() string {
 		return "streams"
 	}
 	return ""
-}
-
-// hasUnsharedV2Key reports whether the v2 API has a key outside the shares. Directories do not count.
-func hasUnsharedV2Key(v *store.View) bool {
-	shared := map[*tree.Node]bool{}
-	for _, dir := range v.Shares {
-		if n, missing := v.Lookup(store.KeysPrefix + dir); missing == nil {
-			shared[n] = true
-		}
-	}
-	keys, missing := v.Lookup(store.KeysPrefix)
-	return missing == nil && hasKeyOutside(keys, shared)
-}
-
-func hasKeyOutside(dir *tree.Node, skipped map[*tree.Node]bool) bool {
-	for child := range dir.Children() {
-		if !child.Dir() || (!skipped[child] && hasKeyOutside(child, skipped)) {
-			return true
-		}
-	}
-	return false
 }
