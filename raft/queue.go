@@ -17,24 +17,13 @@ type queue struct {
 
 // put adds a proposal at the end.
 func (q *queue) put(p *proposal) error {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	switch {
-	case q.refuse != nil:
-		return q.refuse
-	case q.full != nil:
-		return q.full
-	case len(p.data) > maxProposal:
+	if len(p.data) > maxProposal {
 		return ErrTooLarge
-	case q.bytes+len(p.data) > maxQueued && q.bytes > 0:
-		return ErrTooManyRequests
 	}
-	q.items = append(q.items, p)
-	q.bytes += len(p.data)
-	return nil
+	return q.putAll([]*proposal{p})
 }
 
-// putAll adds all proposals of another member, or none.
+// putAll adds all proposals, or none.
 func (q *queue) putAll(ps []*proposal) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -141,12 +141,12 @@ func (s *Store) AlignIndex(raftIndex uint64, c *Command) (done bool) {
 	return true
 }
 
-// PublishedLevel returns the level that a member publishes with a command. ok is false for any other
+// PublishedLevel returns the level that a member publishes with a command. It is 0 for any other
 // command, also for the placeholder of a member that has never started.
-func PublishedLevel(c *Command) (level int, ok bool) {
+func PublishedLevel(c *Command) int {
 	if c.PrevExist != nil || !strings.HasPrefix(c.Path, membersPath) || !strings.HasSuffix(c.Path, "/"+attributes) {
-		return 0, false
+		return 0
 	}
-	a, ok := parseAttributes(c.Val)
-	return a.Pando, ok
+	a, _ := parseAttributes(c.Val)
+	return a.Pando
 }

@@ -95,13 +95,7 @@ func (n *Node) Child(name string) *Node {
 }
 
 // Children lists the children, hidden ones included, in the byte order of their names.
-func (n *Node) Children() iter.Seq[*Node] {
-	return func(yield func(*Node) bool) {
-		if d := n.dir(); d != nil {
-			d.children.scan("", yield)
-		}
-	}
-}
+func (n *Node) Children() iter.Seq[*Node] { return n.ChildrenFrom("") }
 
 // ChildrenFrom is Children for those whose names are not below from.
 func (n *Node) ChildrenFrom(from string) iter.Seq[*Node] {

@@ -46,14 +46,11 @@ func Reports(m store.Member) bool { return m.Pando >= store.LevelChecked }
 func Repairs(m store.Member) bool { return m.Pando >= levelTxn }
 
 // StartsFirstRelease reports whether a command is the one by which Pando 1.0 publishes its record.
-func StartsFirstRelease(c *store.Command) bool {
-	level, _ := store.PublishedLevel(c)
-	return level == store.LevelV3
-}
+func StartsFirstRelease(c *store.Command) bool { return store.PublishedLevel(c) == store.LevelV3 }
 
 // StartsOldRules is the same for any Pando that replays etcd 3's entries by the rules of etcd 2.3.
 func StartsOldRules(c *store.Command) bool {
-	level, _ := store.PublishedLevel(c)
+	level := store.PublishedLevel(c)
 	return level > store.LevelEtcd && level < store.LevelChecked
 }
 
