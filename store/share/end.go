@@ -23,8 +23,10 @@ func EndsSharing(c *store.Command) bool {
 }
 
 // Orphans lists the copies that a command which ends a share would make permanent. revision is that
-// of the v3 side, and leaseTTL returns 0 for a key without a lease.
-func (s *Sharing) Orphans(c store.Command, revision uint64, leaseTTL func(key string) int64) (all []store.Orphan) {
+// of the v3 side, and leaseTTL returns 0 for a key without a lease. Copies in v2 come first, because an
+// alarm may refuse the writes for the others.
+func (s *Sharing) Orphans(c store.Command, revision uint64, leaseTTL func(key string) int64) []store.Orphan {
+	var inV2, inV3 []store.Orphan
 	st, keep := s.Applied(), c.PrevValue
 	for key, value := range st.filesFrom(c.Path, c.Path+"/") {
 		if _, copied := followed(st.pending, Write{Key: key}); !copied || !st.Has(key) {
@@ -34,12 +36,12 @@ func (s *Sharing) Orphans(c store.Command, revision uint64, leaseTTL func(key st
 		expiration, ttl := earlier(n.Expiration(), st.dirExpiration(key)), leaseTTL(key)
 		switch {
 		case expiration != 0 && ttl == 0 && keep != KeepV2:
-			all = append(all, store.Orphan{Key: key, InV3: true, Index: revision, Expiration: expiration})
+			inV3 = append(inV3, store.Orphan{Key: key, InV3: true, Index: revision, Expiration: expiration})
 		case expiration == 0 && ttl != 0 && keep != KeepV3:
-			all = append(all, store.Orphan{Key: key, Value: value, Index: n.Modified(), LeaseTTL: ttl})
+			inV2 = append(inV2, store.Orphan{Key: key, Value: value, Index: n.Modified(), LeaseTTL: ttl})
 		}
 	}
-	return all
+	return append(inV2, inV3...)
 }
 
 // End carries out a command of Ends. A pending share ends where it is.

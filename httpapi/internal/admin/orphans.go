@@ -33,7 +33,7 @@ func (s *Shares) expireOrphans(orphans []store.Orphan) error {
 		writes.Wait()
 		if err := cmp.Or(errs...); err != nil {
 			cause := fmt.Sprintf("the share has ended, but keys that expired through the other API may now be permanent: %v", err)
-			return &wire.Failure{Status: http.StatusInternalServerError, Cause: cause}
+			return &wire.Failure{Status: http.StatusConflict, Cause: cause}
 		}
 	}
 	return nil

@@ -121,3 +121,26 @@ func TestShareEndsAmidWrites(t *testing.T) {
 		}
 	}
 }
+
+func TestV2CopiesExpireIfV3CannotBeWritten(t *testing.T) {
+	t.Parallel()
+	b, s := startShared(t, server.Options{})
+	ctx := server.Context(t)
+	lease, err := b.v3.Grant(ctx, 1000)
+	must.Succeed(t, err)
+	server.Do(t, s.Endpoint, http.MethodPut, keys.Path("/s/a"), "dir", "true", "ttl", "1000")
+	for i := range 300 { // more than one batch
+		server.Put(t, s.Endpoint, fmt.Sprint("/s/a/", i), "")
+	}
+	b.commit(clientv3.OpPut("/s/leased", "", clientv3.WithLease(lease.ID)))
+	s.Stop()
+	s = server.Start(t, server.Options{Dir: s.Dir, Args: []string{"--enable-v3=false"}})
+
+	a := server.Do(t, s.Endpoint, http.MethodDelete, "/v2/shares"+shared)
+	if a.Status != http.StatusConflict || !strings.Contains(a.Cause, "may now be permanent") {
+		t.Error(a)
+	}
+	if a := server.Do(t, s.Endpoint, http.MethodGet, keys.Path("/s/leased")); a.Node.Expiration == nil {
+		t.Error(a)
+	}
+}
