@@ -76,7 +76,8 @@ clusterDomain: cluster.local
 END
 start kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" --root-dir "$dir/kubelet" --node-ip $address \
 	--volume-plugin-dir "$dir/plugins"
-start kube-scheduler --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0
+# The scheduler can miss the binding of a claim. By default it then looks at the pod again after five minutes, when helm gives up.
+start kube-scheduler --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 --pod-max-in-unschedulable-pods-duration 10s
 start kube-controller-manager --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0 \
 	--flex-volume-plugin-dir "$dir/plugins" --node-monitor-grace-period 10m
 cat >Corefile <<END
