@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
@@ -209,7 +211,7 @@ func (c *client) list(a api, path string) (listing, error) {
 	if a == v3 {
 		r, err := c.Range(c.ctx, below(path))
 		for _, kv := range r.GetKvs() {
-			l.keys[string(kv.Key)] = entry{string(kv.Value), kv.ModRevision, kv.Lease != 0}
+			l.keys[string(kv.Key)] = entryOfV3(kv)
 			l.details[string(kv.Key)] = kv.String()
 		}
 		return l, err
@@ -219,11 +221,22 @@ func (c *client) list(a api, path string) (listing, error) {
 		return l, ignore(err, errNotFound)
 	}
 	dir.Leaves(func(n *keys.Node) {
-		l.keys[n.Key] = entry{n.Value, int64(n.ModifiedIndex), n.Expiration != nil}
+		l.keys[n.Key] = entryOfV2(n)
 		l.details[n.Key] = fmt.Sprintf("created %d, expires %v", n.CreatedIndex, n.Expiration)
 	})
 	return l, nil
 }
+
+func entryOfV2(n *keys.Node) entry {
+	return entry{value: n.Value, version: int64(n.ModifiedIndex), timed: n.Expiration != nil}
+}
+
+func entryOfV3(kv *mvccpb.KeyValue) entry {
+	return entry{value: string(kv.Value), version: kv.ModRevision, timed: kv.Lease != 0, ownLease: grantedByMember(kv.Lease)}
+}
+
+// grantedByMember tells the large IDs that members choose from the small IDs of the writers' leases.
+func grantedByMember(lease int64) bool { return lease > math.MaxInt32 }
 
 func below(path string) *pb.RangeRequest {
 	return &pb.RangeRequest{Key: []byte(path + "/"), RangeEnd: []byte(path + "0")}

@@ -82,7 +82,7 @@ func (w *watches) followV2(ctx context.Context, m *member) error {
 	if had := w.copied.keys[v2][e.Node.Key]; had.version != previous {
 		return fmt.Errorf("the v2 watch has a gap: after %v comes %s", had, r.Body)
 	}
-	w.copied.set(v2, e.Node.Key, entry{e.Node.Value, int64(e.Node.ModifiedIndex), e.Node.Expiration != nil})
+	w.copied.set(v2, e.Node.Key, entryOfV2(e.Node))
 	w.index.Store(int64(e.Node.ModifiedIndex))
 	return nil
 }
@@ -124,7 +124,7 @@ func (w *watches) receive(r *pb.WatchResponse) error {
 		}
 		w.revision.Store(kv.ModRevision)
 		if strings.HasPrefix(string(kv.Key), dirV3) {
-			w.copied.set(v3, string(kv.Key), entry{string(kv.Value), kv.ModRevision, kv.Lease != 0})
+			w.copied.set(v3, string(kv.Key), entryOfV3(kv))
 		}
 	}
 	return nil

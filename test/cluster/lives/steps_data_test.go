@@ -106,6 +106,9 @@ func (l *life) switchShare() {
 			if ended = !refused(err) || l.model.protected[v2] == l.model.protected[v3]; !ended {
 				return nil // it would leave an open copy
 			}
+			if err == nil && m.program == current { // the last release leaves the copies permanent
+				d.keepExpiring()
+			}
 			return ignore(err, errNotFound)
 		})
 		l.note("the share ends: %v", ended)
