@@ -48,7 +48,7 @@ inputs() {
 		;;
 	esac
 }
-common=$(git ls-files --stage ':!*_test.go' ':!*.md' ':!*/testdata/*' ':!test/program/browser')
+common=$(git ls-files --stage ':!*_test.go' ':!*.md' ':!*/testdata/*' ':!test/program/browser' ':!test/harness/lastrelease.txt')
 declare -A record
 for job in "${machines[@]}" "${jobs[@]}"; do
 	record[$job]=$records/$({ echo "$job $common" && inputs "$job"; } | git hash-object --stdin)
