@@ -10,7 +10,7 @@ import (
 )
 
 // Version is Pando's own. The Makefile reads it from this line for the packages.
-const Version = "1.15.0"
+const Version = "1.16.0"
 
 // EtcdVersion is the etcd that Pando stands in for.
 const EtcdVersion = etcdversion.Server

@@ -17,7 +17,7 @@ import (
 // data of every release.
 var Releases = []struct{ Version, Commit string }{
 	{"1.0.0", "9a633d600b65a801a85f07c75a06e415a945b123"},
-	{"1.14.0", "616d46b4fd92c2ca204a4b3e13d69f43d9ffb69b"},
+	{"1.15.0", "0d9ac943b61decd641add70287d340c48bc6d362"},
 }
 
 // LastVersion is the version of the newest release.
