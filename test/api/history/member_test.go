@@ -63,6 +63,21 @@ func TestWhatHappenedToAKey(t *testing.T) {
 	}
 }
 
+func TestAnEmptyDirectoryTakesNoKeyAlong(t *testing.T) {
+	t.Parallel()
+	s, u := start(t, "")
+	u.do(2, "PUT /v2/keys/d/k", "DELETE /v2/keys/d/k", "DELETE /v2/keys/d?dir=true",
+		"PUT /v2/keys/d dir=true", "DELETE /v2/keys/d?recursive=true", "PUT /v2/keys/d dir=true&ttl=0")
+	expired := func() bool { return !server.Do(t, s.Endpoint, "GET", "/v2/keys/d").OK() }
+	server.Until(t, "the expiry of the empty directory", expired)
+	u.want("/d/k", "v2 set /d/k; v2 delete /d/k")
+	u.want("/d", "v2 delete /d; v2 set /d; v2 delete /d; v2 set /d; v2 expire /d (nobody)")
+
+	u.do(2, "PUT /v2/keys/d/k", "PUT /v2/keys/d dir=true&prevExist=true&ttl=0")
+	server.Until(t, "the expiry of the directory with its key", expired)
+	u.want("/d/k", "v2 set /d/k; v2 delete /d/k; v2 set /d/k; v2 expire /d (nobody)")
+}
+
 // TestConcurrentWriters takes the path on which responses are held without a goroutine.
 func TestConcurrentWriters(t *testing.T) {
 	need.Long(t)
