@@ -15,6 +15,7 @@ import (
 
 	"pando/config/duration"
 	"pando/httpapi/internal/gate"
+	"pando/httpapi/internal/parse"
 	"pando/httpapi/internal/wire"
 	"pando/internal/backup/past"
 	"pando/internal/security/access"
@@ -26,10 +27,12 @@ import (
 // ignore a parameter and show its present.
 const pastKeysRoute = "/v2/past/keys"
 
-// moment is when a request wants to look. At most one field is set; without any it is now.
+// moment is when a request wants to look. At most one of index, revision and time is set; without any it is now.
 type moment struct {
 	index, revision *uint64
 	time            time.Time
+
+	next bool // the keys that the following write changed are wanted too
 }
 
 // clockSlack is how far a client's clock may be ahead.
@@ -65,6 +68,9 @@ func momentOf(query url.Values, now time.Time) (m moment, err error) {
 		case m.time.After(now.Add(clockSlack)):
 			return m, wire.InvalidField("that time is in the future: it is %s", now.UTC().Format(time.RFC3339))
 		}
+	}
+	if query.Has("next") && (m.index == nil || !parse.Flag(query.Get("next"), &m.next)) {
+		return m, wire.InvalidField(`"next" has to be true or false, and needs "index"`)
 	}
 	return m, nil
 }
@@ -194,7 +200,8 @@ func (q *request) readReplayed(m moment) error {
 	hold := &budget.Hold{Account: account}
 	defer hold.Close()
 	var state *past.State
-	if scope := (past.Scope{Key: wire.ClientKey(q.cmd.Path), Recursive: q.cmd.Recursive}); m.revision != nil {
+	scope := past.Scope{Key: wire.ClientKey(q.cmd.Path), Recursive: q.cmd.Recursive, Next: m.next}
+	if m.revision != nil {
 		state, err = q.Past.AtRevision(q.r.Context(), hold, scope, *m.revision)
 	} else {
 		state, err = q.Past.AtIndex(q.r.Context(), hold, scope, *m.index)
@@ -243,11 +250,15 @@ type pastFacts struct {
 	ExpiresAbove bool      `json:"expiresAbove,omitempty"`
 	Shares       []string  `json:"shares,omitempty"`
 	Timed        []string  `json:"timed,omitempty"` // shared keys that expire, although their nodes do not say so
+	Next         [][]byte  `json:"next64,omitempty"`
 }
 
 func (q *request) factsOf(s *past.State) (pastFacts, error) {
 	key := wire.ClientKey(q.cmd.Path)
 	facts := pastFacts{Index: s.View.Index, Time: s.Time.UTC(), ExpiresAbove: s.ExpiresAbove(key)}
+	for _, written := range shownTo(q.added, key, s.Next) {
+		facts.Next = append(facts.Next, []byte(written))
+	}
 	n, missing := s.View.Lookup(q.cmd.Path)
 	isKey := missing == nil && !n.Dir()
 	if !q.cmd.Recursive && !isKey {

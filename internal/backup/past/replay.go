@@ -12,11 +12,13 @@ import (
 	"path"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
+	"pando/eventhistory"
 	"pando/internal/member/machine"
 	"pando/internal/security/budget"
 	"pando/internal/wait"
@@ -57,6 +59,8 @@ type State struct {
 	View *store.View // its values are wrong outside the Scope
 	// Time is when it was reached, or a little before; zero if that is not known.
 	Time time.Time
+	// Next has the keys in the Scope that the write or transaction after this state changed.
+	Next []string
 
 	revision uint64            // at or a little before that moment
 	marked   uint64            // the index at that revision
@@ -75,7 +79,7 @@ func (p *Past) AtIndex(ctx context.Context, hold *budget.Hold, scope Scope, inde
 	now := p.milestoneOf(p.member.View())
 	lower, upper := p.around(func(m milestone) bool { return m.index <= index })
 	switch {
-	case lower != milestone{} && lower.index == index:
+	case lower != milestone{} && lower.index == index && !scope.Next:
 		upper = lower
 	case upper == milestone{}:
 		upper = now
@@ -109,7 +113,9 @@ type replay struct {
 	State
 	store   *store.Store
 	machine *machine.Machine
-	entries int // applied so far
+	entries int      // applied so far
+	written []string // the keys in the scope that the entry at hand has changed
+	passed  bool     // an entry after the wanted state has been applied
 	pacer   wait.Pacer
 	charged int64
 	sure    bool // the budget has a fresh figure of the heap
@@ -236,9 +242,12 @@ func (r *replay) run(ctx context.Context, p *Past, base file) error {
 		View: r.store.View(), Time: r.lower.moment().Time,
 		revision: r.lower.revision, marked: r.lower.index, leased: map[string]uint64{},
 	}
+	if r.scope.Next {
+		r.store.Witness(r.noteWritten)
+	}
 	from := wal.Position{Index: base.index, Term: base.term}
 	err := p.readLog(from, wal.Position{Index: r.upper.raftIndex, Term: r.upper.term}, func(e wal.Entry) error {
-		fromV3 = false
+		fromV3, r.written = false, nil
 		if err := r.machine.ReplayEntry(e.Index, e.Term, raftpb.EntryType(e.Type), e.Data); err != nil {
 			return err
 		}
@@ -248,6 +257,12 @@ func (r *replay) run(ctx context.Context, p *Past, base file) error {
 		return fmt.Errorf("the replay ends at index %d, where the member was at %d", arrived, r.upper.index)
 	}
 	return err
+}
+
+func (r *replay) noteWritten(e *eventhistory.Event, _ bool) {
+	if r.scope.names(e.Node.Key) {
+		r.written = append(r.written, strings.Clone(e.Node.Key[len(store.KeysPrefix):]))
+	}
 }
 
 // recordsFrom returns a function that finds the record of an entry, or nil. It is asked in the order
@@ -282,9 +297,12 @@ func (r *replay) applied(ctx context.Context, e wal.Entry, fromV3 bool) error {
 		}
 	} else {
 		r.noteTTL(e.Data)
+		if !r.passed {
+			r.Next, r.passed = r.written, true
+		}
 	}
 	size := v.KeySpace()
-	if err := r.charge(size.Bytes + (size.Nodes+int64(len(r.leased)+len(r.expiring)))*nodeMemory); err != nil {
+	if err := r.charge(size.Bytes + (size.Nodes+int64(len(r.leased)+len(r.expiring)+len(r.Next)))*nodeMemory); err != nil {
 		return err
 	}
 	return ctx.Err()

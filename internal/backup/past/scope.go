@@ -17,6 +17,13 @@ import (
 type Scope struct {
 	Key       string
 	Recursive bool
+	Next      bool // State.Next is wanted too
+}
+
+// names reports whether a client who may read the scope may learn that a path of the store exists.
+func (s Scope) names(path string) bool {
+	dir := store.KeysPrefix + s.Key
+	return path == dir || (s.Recursive && within(path, dir))
 }
 
 // digestBytes is the length of a digest. Its seed is secret, so no client can make two collide.
@@ -26,7 +33,7 @@ const digestBytes = 8
 func (s Scope) abridger() func(path, value string) string {
 	// A snapshot has the exact bytes of a name that is no UTF-8 only after all that is below it.
 	if i := strings.IndexRune(s.Key, utf8.RuneError); i >= 0 {
-		s = Scope{s.Key[:strings.LastIndexByte(s.Key[:i], '/')], true}
+		s.Key, s.Recursive = s.Key[:strings.LastIndexByte(s.Key[:i], '/')], true
 	}
 	dir, seed := store.KeysPrefix+s.Key, maphash.MakeSeed()
 	return func(path, value string) string {

@@ -29,11 +29,16 @@ func TestThePastIsGuardedByTodaysRights(t *testing.T) {
 	if body := g.want(200, ann2, "GET /v2/past/keys/app?index=6&recursive=true"); strings.Contains(body, "hidden") {
 		t.Errorf("ann sees a hidden key: %s", body)
 	}
+	for query, status := range map[string]int{"index=3": 404, "index=4&recursive=true": 200, "index=5&recursive=true": 200} {
+		if body := g.want(status, ann2, "GET /v2/past/keys/app?next=true&"+query); strings.Contains(body, "next64") {
+			t.Errorf("with %s, ann learns a name that the read does not cover: %s", query, body)
+		}
+	}
 	all := g.want(200, root2, "GET /v2/past/keys/?index=12&recursive=true&hidden=true")
 	if !strings.Contains(all, "_hidden") || strings.Contains(all, "ann") || strings.Contains(all, "members") {
 		t.Errorf("root sees more or less than the keys: %s", all)
 	}
-	for _, query := range []string{"index=x", "index=1&index=2", "index=1&ago=1s", "ago=-1h", "time=", "index=5&wait=true"} {
+	for _, query := range []string{"index=x", "index=1&index=2", "index=1&ago=1s", "ago=-1h", "time=", "index=5&wait=true", "ago=1s&next=true", "index=5&next=x"} {
 		g.want(400, root2, "GET /v2/past/keys/?"+query)
 	}
 }
