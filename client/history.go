@@ -18,6 +18,8 @@ type HistoryOptions struct {
 	// Since is a time in RFC 3339, or a duration such as "90m" before the server's now. "": any time.
 	Since string
 	Last  int // only so many of the newest, 1000 at most; 0: all
+	// NoRefusals omits the refused requests, so that they do not count towards Last.
+	NoRefusals bool
 }
 
 // Record is a change or a refused request. docs/reference/history.md explains the fields.
@@ -66,6 +68,9 @@ func (c *Client) History(ctx context.Context, o HistoryOptions, take func(Record
 	if o.Last > 0 {
 		query.Set("last", strconv.Itoa(o.Last))
 	}
+	if o.NoRefusals {
+		query.Set("refused", "false")
+	}
 	resp, err := c.do(ctx, request{method: http.MethodGet, path: "/v2/history", query: query, watch: true, recent: true})
 	if err != nil {
 		return nil, err
@@ -82,6 +87,9 @@ func (c *Client) History(ctx context.Context, o HistoryOptions, take func(Record
 		var r Record
 		if err := answer.Decode(&r); err != nil {
 			return nil, fmt.Errorf("client: the history is incomplete: %w", err)
+		}
+		if o.NoRefusals && r.Action == "refused" { // Pando 1.15 ignores the parameter
+			continue
 		}
 		if err := take(r); err != nil {
 			return nil, err

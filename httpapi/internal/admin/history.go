@@ -152,6 +152,12 @@ func historyQuery(raw string, now time.Time) (q audit.Query, last int, err error
 	if text := values.Get("recursive"); text != "" && !parse.Flag(text, &q.Recursive) {
 		return q, 0, errors.New("recursive has to be true or false")
 	}
+	if text := values.Get("refused"); text != "" {
+		q.Refused = new(bool)
+		if !parse.Flag(text, q.Refused) {
+			return q, 0, errors.New("refused has to be true or false")
+		}
+	}
 	if text := values.Get("last"); text != "" && (!parse.Count(text, &last) || last > maxLast) {
 		return q, 0, errors.New("last has to be a number from 1 to 1000")
 	}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -38,16 +40,16 @@ func History(f *flags.Set) session.Action {
 		if err != nil {
 			return err
 		}
-		table, rows := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', 0), 0
+		table := newHistoryTable(s.Console, o.Key == "")
 		gaps, err := c.History(ctx, o, func(r client.Record) error {
-			rows++
-			return s.Format.Print(s.Out, r, func() error { return printRecord(s.Console, table, rows, &r, o.Key == "") })
+			return s.Format.Print(s.Out, r, func() error { return table.add(r) })
 		})
-		if err := cmp.Or(table.Flush(), s.Flush(), explainMissingRoute(err)); err != nil {
+		changes := table.rows
+		if err := cmp.Or(table.end(), s.Flush(), explainMissingRoute(err)); err != nil {
 			return err
 		}
-		if rows == 0 && !s.JSON() {
-			noteNoRecords(ctx, s.Console, c, o)
+		if changes == 0 && !s.JSON() {
+			noteNoChanges(ctx, s.Console, c, o)
 		}
 		warnOfGaps(s.Console, gaps)
 		return nil
@@ -75,33 +77,76 @@ func sinceParameter(text string, now time.Time) (string, error) {
 	return undo.SinceOf(m), nil
 }
 
-// printRecord prints a row of a history, the first one after the heading. In one of both APIs, a
-// number that is not what the heading says has its unit, so that undo does not take it for the other.
-func printRecord(con *console.Console, table *tabwriter.Writer, row int, r *client.Record, bothAPIs bool) error {
-	if row == 1 {
+// historyTable prints the changes as they come, and then the refusals. Equal refusals share a row,
+// because a program without rights repeats its request for as long as it runs.
+type historyTable struct {
+	out      *tabwriter.Writer
+	v3       bool
+	bothAPIs bool
+	rows     int
+	refusals map[refusalKind]client.Record // the latest of each kind, with the count of all
+}
+
+// refusalKind has what equal refusals have in common.
+type refusalKind struct{ api, user, address, member, request, subject string }
+
+func newHistoryTable(con *console.Console, bothAPIs bool) *historyTable {
+	return &historyTable{
+		out: tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0), v3: con.V3, bothAPIs: bothAPIs,
+		refusals: map[refusalKind]client.Record{},
+	}
+}
+
+func (t *historyTable) add(r client.Record) error {
+	if r.Action != audit.Refused {
+		return t.print(&r)
+	}
+	count := max(r.Count, 1)
+	r.Count = 0
+	kind := refusalKind{r.API, r.User, addressOf(r.Address, r.ForwardedFor), r.Member, r.Request, subjectOf(&r)}
+	r.Count = t.refusals[kind].Count + count
+	t.refusals[kind] = r
+	return nil
+}
+
+func (t *historyTable) end() error {
+	byTime := func(a, b client.Record) int { return a.Time.Compare(b.Time) }
+	for _, r := range slices.SortedFunc(maps.Values(t.refusals), byTime) {
+		if err := t.print(&r); err != nil {
+			return err
+		}
+	}
+	return t.out.Flush()
+}
+
+// print prints a row, the first one after the heading. In a history of both APIs, a number that is
+// not what the heading says has its unit, so that undo does not take it for the other.
+func (t *historyTable) print(r *client.Record) error {
+	t.rows++
+	if t.rows == 1 {
 		heading := "INDEX"
-		if con.V3 {
+		if t.v3 {
 			heading = "REVISION"
 		}
-		fmt.Fprintf(table, "TIME\t%s\tAPI\tUSER\tADDRESS\tMEMBER\tACTION\tKEY\n", heading)
+		fmt.Fprintf(t.out, "TIME\t%s\tAPI\tUSER\tADDRESS\tMEMBER\tACTION\tKEY\n", heading)
 	}
 	index, none := "-", "-"
 	if r.Index > 0 {
 		index = strconv.FormatUint(r.Index, 10)
-		if bothAPIs && r.API == "v3" && !con.V3 {
+		if t.bothAPIs && r.API == "v3" && !t.v3 {
 			index = "revision:" + index
-		} else if bothAPIs && r.API == "v2" && con.V3 {
+		} else if t.bothAPIs && r.API == "v2" && t.v3 {
 			index = "index:" + index
 		}
 	}
 	if r.UnknownClient {
 		none = "?"
 	}
-	fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Time.Local().Format(time.RFC3339), index, console.Cell(r.API, "-"),
+	fmt.Fprintf(t.out, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Time.Local().Format(time.RFC3339), index, console.Cell(r.API, "-"),
 		console.Cell(r.User, none), console.Cell(addressOf(r.Address, r.ForwardedFor), none), console.Cell(r.Member, "-"),
 		console.Cell(strings.TrimSpace(r.Action+" "+r.Request), "-"), subjectOf(r))
-	if row%tableRows == 0 {
-		return table.Flush()
+	if t.rows%tableRows == 0 {
+		return t.out.Flush()
 	}
 	return nil
 }
@@ -128,9 +173,9 @@ func subjectOf(r *client.Record) string {
 	case end != "":
 		notes = append(notes, "up to "+end)
 	}
-	if r.Count > 0 && r.Action == audit.Refused {
-		notes = append(notes, fmt.Sprintf("%d more", r.Count))
-	} else if r.Count > 0 {
+	if r.Action == audit.Refused && r.Count > 1 {
+		notes = append(notes, fmt.Sprintf("%d times", r.Count))
+	} else if r.Action != audit.Refused && r.Count > 0 {
 		notes = append(notes, fmt.Sprintf("%d deleted", r.Count))
 	}
 	if r.Detail != "" {
@@ -142,11 +187,11 @@ func subjectOf(r *client.Record) string {
 	return console.Cell(text, "-")
 }
 
-// noteNoRecords says that there are none, and where there are some: people forget --v3 and -r.
-func noteNoRecords(ctx context.Context, con *console.Console, c *client.Client, o client.HistoryOptions) {
+// noteNoChanges says that there are none, and where there are some: people forget --v3 and -r.
+func noteNoChanges(ctx context.Context, con *console.Console, c *client.Client, o client.HistoryOptions) {
 	has := func(v3, recursive bool) (found bool) {
 		o.V3, o.Recursive = v3, recursive
-		found, _ = undo.HasRecords(ctx, c, o) // without an answer there is no hint
+		found, _ = undo.HasChanges(ctx, c, o) // without an answer there is no hint
 		return found
 	}
 	hint := ""
@@ -157,7 +202,7 @@ func noteNoRecords(ctx context.Context, con *console.Console, c *client.Client, 
 	case has(!v3, recursive):
 		hint = map[bool]string{false: "; the v3 API has some: add --v3", true: "; the v2 API has some: omit --v3"}[v3]
 	}
-	fmt.Fprintf(con.Err, "no records%s\n", hint)
+	fmt.Fprintf(con.Err, "no changes are recorded%s\n", hint)
 }
 
 func warnOfGaps(con *console.Console, gaps []client.Gap) {

@@ -142,7 +142,7 @@ func (u *undoing) noteOtherAPI(ctx context.Context, c *client.Client) {
 	if u.now.IsShared(u.dir + "/") {
 		return
 	}
-	o := client.HistoryOptions{Key: u.dir, V3: !u.s.V3, Recursive: true, Last: 1}
+	o := client.HistoryOptions{Key: u.dir, V3: !u.s.V3, Recursive: true}
 	if m := cmp.Or(u.to, u.before); m != nil && m.Index == nil {
 		o.Since = undo.SinceOf(*m)
 	}
@@ -154,7 +154,7 @@ func (u *undoing) noteOtherAPI(ctx context.Context, c *client.Client) {
 	}
 	if root := u.s.RootClient(ctx, c); root == nil {
 		fmt.Fprintf(u.s.Err, "note: for keys of the %s API, %s --v3\n", api, advice)
-	} else if found, _ := undo.HasRecords(ctx, root, o); found { // without a response there is no hint
+	} else if found, _ := undo.HasChanges(ctx, root, o); found { // without a response there is no hint
 		fmt.Fprintf(u.s.Err, "note: the %s API has changes at %s: %s --v3\n", api, u.s.FormatKey(u.dir), advice)
 	}
 }

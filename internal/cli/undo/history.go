@@ -15,8 +15,9 @@ func SinceOf(m Moment) string {
 	return m.Time.Format(time.RFC3339Nano)
 }
 
-// HasRecords reports whether the cluster's history has any record that matches o.
-func HasRecords(ctx context.Context, c *client.Client, o client.HistoryOptions) (found bool, err error) {
+// HasChanges reports whether the cluster's history has any change that matches o.
+func HasChanges(ctx context.Context, c *client.Client, o client.HistoryOptions) (found bool, err error) {
+	o.NoRefusals, o.Last = true, 1
 	_, err = c.History(ctx, o, func(client.Record) error {
 		found = true
 		return context.Canceled

@@ -37,7 +37,7 @@ func (c *Cluster) History(ctx context.Context, query Query, emit func(Line) erro
 // beginHistory is begin for a query of the whole log.
 func (c *Cluster) beginHistory(query Query) (q question, end func()) {
 	q, end = c.begin()
-	q.Filter = &filter{Keys: query.Keys, Key: []byte(cut(query.Key, maxKey)), Recursive: query.Recursive}
+	q.Filter = &filter{Keys: query.Keys, Key: []byte(cut(query.Key, maxKey)), Recursive: query.Recursive, Refused: query.Refused}
 	if query.Since.After(time.Unix(0, 0)) {
 		q.Filter.Since = int64(query.Since.Sub(time.Unix(0, 0))) // which does not overflow
 	}
@@ -70,7 +70,7 @@ func (m *merge) add(p pages, emit func(Line) error) error {
 func (c *Cluster) newMerge(q question) *merge {
 	view := c.member.View()
 	return &merge{
-		since: q.Filter.Since, covered: q.After, names: namesIn(view), removed: view.RemovedMembers(),
+		filter: q.Filter, covered: q.After, names: namesIn(view), removed: view.RemovedMembers(),
 		silent: map[uint64]bool{}, unknown: map[uint64]int{},
 	}
 }
@@ -84,7 +84,7 @@ func (m *merge) restart(after Position) {
 
 // merge is what History remembers from page to page.
 type merge struct {
-	since   int64
+	*filter
 	names   map[uint64]string
 	removed []uint64
 
@@ -118,7 +118,7 @@ func (m *merge) usable(replies []reply, after Position) (usable []reply) {
 		if r.Page.Lossy {
 			m.report(r.member, "has lost records of refused requests, renewals, or changes of users, members and shares")
 		}
-		if r.Page.Forgot > m.since {
+		if r.Page.Forgot > m.Since {
 			m.report(r.member, "no longer has all refused requests, joins, and changes of users and shares before %s: newer ones took their room",
 				time.Unix(0, r.Page.Forgot).UTC().Add(time.Second).Format(time.RFC3339))
 		}
@@ -138,7 +138,7 @@ func (m *merge) cover(replies []reply, reached Position) {
 		if !s.From.before(reached) {
 			break
 		}
-		if m.covered.before(s.From) && s.Began >= m.since && m.old.before(s.From) {
+		if m.covered.before(s.From) && s.Began >= m.Since && m.old.before(s.From) {
 			m.hole(s.Began)
 		}
 		if m.covered.before(s.To) {
@@ -178,7 +178,8 @@ func (m *merge) emit(replies []reply, reached Position, emit func(Line) error) e
 	var all []held
 	for _, from := range replies {
 		eachRecord(string(from.Page.Records), func(r *Record, _ string) bool {
-			if !reached.before(r.Position) && (r.is(Known) || m.old.before(r.Position)) {
+			// A member that runs 1.15 sends both kinds.
+			if m.wantsKind(r) && !reached.before(r.Position) && (r.is(Known) || m.old.before(r.Position)) {
 				all = append(all, held{*r, from.member})
 			}
 			return true

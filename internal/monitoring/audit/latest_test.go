@@ -67,6 +67,22 @@ func TestLatestIsTheEndOfTheHistory(t *testing.T) {
 	}
 }
 
+func TestRefusalsOfAMemberThatIgnoresTheKindTakeNoPlace(t *testing.T) {
+	g := newGroup(t, 2, Options{Size: 64 << 20})
+	asker, old := g.members[0], g.members[1]
+	serve := old.serve
+	old.serve = func(ctx context.Context, question []byte) (int, []byte) {
+		return serve(ctx, []byte(strings.Replace(string(question), `"refused"`, `"unknown"`, 1)))
+	}
+	old.apply(set("/k"))
+	old.log.Refused(set("/k"), ann)
+	old.apply(set("/other"))
+	latest, err := asker.cluster.Latest(t.Context(), Query{Keys: KeyV2, Key: "/k", Refused: new(false)}, 1)
+	if err != nil || len(latest.Lines) != 1 || latest.Lines[0].Action != "set" || latest.Omitted != 0 {
+		t.Errorf("%+v, %v", latest, err)
+	}
+}
+
 func TestLatestReportsEachGapOnce(t *testing.T) {
 	g := newGroup(t, 2, Options{Size: 64 << 20})
 	asker, other := g.members[0], g.members[1]

@@ -21,6 +21,7 @@ type Query struct {
 	Key       string
 	Recursive bool      // also the keys below Key
 	Since     time.Time // zero: from the beginning
+	Refused   *bool     // true: only refusals; false: all other records; nil: both
 }
 
 // filter is a Query as members send it.
@@ -29,7 +30,11 @@ type filter struct {
 	Key       []byte `json:"key"`
 	Recursive bool   `json:"recursive"`
 	Since     int64  `json:"since"`
+	Refused   *bool  `json:"refused,omitempty"`
 }
+
+// wantsKind reports whether the filter wants refusals, if r is a refusal, and otherwise changes.
+func (f *filter) wantsKind(r *Record) bool { return f.Refused == nil || *f.Refused == r.is(Refusal) }
 
 // noEnd is the end of a v3 range that goes to the last key.
 const noEnd = "\x00"
@@ -45,6 +50,8 @@ func (f *filter) matcher() func(*Record) bool {
 	}
 	return func(r *Record) bool {
 		switch {
+		case !f.wantsKind(r):
+			return false
 		case f.Keys == 0:
 			return !r.is(Copy)
 		case !r.is(f.Keys):
