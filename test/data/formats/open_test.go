@@ -39,6 +39,7 @@ func opensWhole(t *testing.T, dir string) {
 	for part, check := range map[string]func(*testing.T, string, shown){
 		plainDir: startsOnDirectory, managedDir: keepsItsCA, backupFile: restoresFile, bucketDir: restoresBucket,
 		guardedDir: staysGuarded, lateDir: rebuildsItsHistory, etcdctlFile: restoresFile,
+		quietDir: knowsItsQuietKeys, endedDir: replaysItsEnds,
 	} {
 		path := filepath.Join(dir, part)
 		if _, err := os.Stat(path); err == nil {

@@ -35,6 +35,8 @@ func TestRecord(t *testing.T) {
 	recordManaged(t, binary, dir)
 	recordGuarded(t, binary, dir)
 	recordLate(t, binary, filepath.Join(dir, lateDir))
+	recordQuiet(t, binary, filepath.Join(dir, quietDir))
+	recordEnded(t, binary, filepath.Join(dir, endedDir))
 	archive(t, dir, fixtures.OfPando(server.LastVersion()))
 	opensWhole(t, dir)
 }

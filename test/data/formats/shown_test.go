@@ -23,6 +23,8 @@ const (
 	holderDir   = "holder"  // the certificate that the server with --init has issued to "app"
 	guardedDir  = "guarded" // the directories "member" and "proxy" of a cluster with only CA files
 	lateDir     = "late"    // a directory whose snapshot was written late, without most events
+	quietDir    = "quiet"   // a directory whose snapshot has the marks of quiet watches
+	endedDir    = "ended"   // "data", a backup and a file of responses, after shares with expiring keys were ended
 	backupFile  = "backup.snap"
 	etcdctlFile = "etcdctl.db" // a file of `etcdctl snapshot save`, with both APIs
 	bucketDir   = "bucket"
