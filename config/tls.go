@@ -16,7 +16,7 @@ type TLS struct {
 	ClientCertFile, ClientKeyFile string // of the peer port: for the connections made to other members, if not the same
 	TrustedCAFile, CAFile         string
 	ClientCertAuth                bool // --client-cert-auth, or --ca-file, which implies it
-	Waived                        bool // --client-cert-auth=false is given; a member clears this if etcd kept the port closed
+	Waived                        bool // --client-cert-auth=false is given; cleared by a proxy, and by a member if etcd kept the port closed
 
 	// Of those whom the authorities vouch for, only these are let in:
 	CRLFile          string   // who is not on this list

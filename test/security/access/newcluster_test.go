@@ -102,18 +102,32 @@ func TestProxyWithACAFileDemandsCertificates(t *testing.T) {
 	p := newCAPorts(t)
 	g := p.start()
 	g.want(201, stranger, "PUT /v2/keys/a value=1")
-	for open, flags := range map[bool][]string{false: p.flags, true: slices.Concat(p.flags, waived)} {
-		o := server.Proxy("default="+g.Peer, flags...)
+	at := slices.Index(p.flags, "--trusted-ca-file")
+	for name, c := range map[string]struct {
+		flags       []string
+		open, warns bool
+	}{
+		"a CA file":              {flags: p.flags},
+		"etcd's sample settings": {flags: slices.Concat(p.flags, waived), warns: true},
+		"no CA file":             {flags: slices.Concat(p.flags[:at], p.flags[at+2:], waived), open: true},
+	} {
+		o := server.Proxy("default="+g.Peer, c.flags...)
 		o.Client, o.TLS = server.FreeAddr(t), p.TLS
-		key := server.Launch(t, o).Endpoint + "/v2/keys/a"
+		proxy := server.Launch(t, o)
+		key := proxy.Endpoint + "/v2/keys/a"
 		server.Eventually(t, "the proxy serves a client with a certificate", func() error {
 			_, err := server.FetchOK(server.HTTPClient(p.TLS), "GET", key, "")
 			return err
 		})
-		if _, err := server.FetchOK(server.HTTPClient(p.ca.Client()), "GET", key, ""); (err == nil) != open {
-			t.Errorf("without a certificate: %v; want admitted: %t", err, open)
+		if _, err := server.FetchOK(server.HTTPClient(p.ca.Client()), "GET", key, ""); (err == nil) != c.open {
+			t.Errorf("with %s, a client without a certificate gets %v; want admitted: %t", name, err, c.open)
+		}
+		if c.warns {
+			proxy.AwaitLog(t, "a proxy ignores --client-cert-auth=false")
 		}
 	}
+	plain := server.Start(t, server.Proxy("default="+g.Peer, slices.Concat(p.flags, waived)...))
+	server.AwaitAnswer(t, plain.Endpoint+"/version", 200, "etcdserver")
 }
 
 // A restored cluster is new, so it begins closed, whatever its backup has.
