@@ -39,7 +39,7 @@ func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, e
 	}
 	l, err := w.take(ctx)
 	if IsCode(err, CodeUnauthorized) {
-		return nil, fmt.Errorf("%w: the lock needs the right to read and write %s*", err, w.dir)
+		return nil, fmt.Errorf("%w: the lock needs the right to read and write %s and the keys below it", err, w.dir)
 	}
 	timedOut := ctx.Err() == context.DeadlineExceeded && errors.Is(err, context.Cause(ctx))
 	if timedOut && !w.sawRival {
