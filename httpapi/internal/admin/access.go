@@ -21,7 +21,7 @@ import (
 type Access struct {
 	Policy *policy.Service
 	// Reach and Mappings are those of the keys API. Mappings is nil unless /v2/self is served.
-	Reach     func(ctx context.Context, v *store.View, key string, mappings []policy.Mapping) policy.Reach
+	Reach     policy.ReachFunc
 	Mappings  func(*store.View) []policy.Mapping
 	Gate      *gate.Gate
 	ClusterID uint64
@@ -72,7 +72,7 @@ func (a *Access) who(ctx context.Context, v *store.View, key string) (any, error
 	if strings.Count(key, "/") > store.MaxElements {
 		return nil, badRequest("the key is too deep")
 	}
-	rows, err := a.Policy.Who(ctx, v, key, a.Reach(ctx, v, key, a.mappings(v)))
+	rows, err := a.Policy.Who(ctx, v, key, a.mappings(v), a.Reach)
 	return map[string]any{"key": key, "rows": rows}, err
 }
 

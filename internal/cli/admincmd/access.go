@@ -83,17 +83,10 @@ func AuthExport(ctx context.Context, s *session.Session, _ []string) error {
 	if err != nil {
 		return err
 	}
-	// Only the notes come from the member's file, because 1.14.0 omits the star of a prefix there.
-	var served struct{ Notes []string }
-	if err := c.Access(ctx, nil, &served); err != nil {
+	var file policy.File
+	if err := c.Access(ctx, nil, &file); err != nil {
 		return err
 	}
-	var rules policy.Rules
-	if err := c.Access(ctx, url.Values{"raw": {"true"}}, &rules); err != nil {
-		return err
-	}
-	file := rules.File()
-	file.Notes = served.Notes
 	return s.Format.Print(s.Out, file, func() error {
 		text, err := keyfile.FormatAccess(file)
 		if err == nil {
@@ -122,12 +115,12 @@ func AuthImport(f *flags.Set) session.Action {
 		if err != nil {
 			return err
 		}
-		body, err := json.Marshal(file.Portable())
+		body, err := json.Marshal(file)
 		if err != nil {
 			return err
 		}
 		if len(body) > policy.MaxBytes {
-			return fmt.Errorf("%w, also in JSON and with its aliases and paths written out", errLargeAccessFile)
+			return fmt.Errorf("%w, also in JSON and with its aliases written out", errLargeAccessFile)
 		}
 		query := url.Values{}
 		for name, isSet := range options {
@@ -138,9 +131,7 @@ func AuthImport(f *flags.Set) session.Action {
 			return err
 		}
 		for _, note := range result.Notes {
-			if file.Concerns(note) {
-				s.Warn(note)
-			}
+			s.Warn(note)
 		}
 		return s.Show(console.JSONList(result.Changes), func() {
 			for _, change := range result.Changes {

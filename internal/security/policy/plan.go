@@ -101,24 +101,6 @@ func plan(r *Rules, f *File, spared []string, o *ImportOptions) (steps []step, e
 	return steps, nil
 }
 
-// sparedByPrune returns the sorted users who have their certificates and their role from `pando cert`,
-// unless the file names the user or that role. Such a program needs no file, and the removal of its
-// user could not be undone.
-func sparedByPrune(r *Rules, f *File) (users []string) {
-	for _, name := range sortedSet(r.Holders) {
-		role := CertificateRole(name)
-		_, namesUser := f.Users[name]
-		_, namesRole := f.Roles[role]
-		if namesUser || namesRole {
-			continue
-		}
-		if contains(r.V2.Users[name], role) || contains(r.V3.Users[name], role) {
-			users = append(users, name)
-		}
-	}
-	return users
-}
-
 // planner finds the steps of one API.
 type planner struct {
 	api       API
@@ -202,10 +184,7 @@ func (p *planner) planUsers() error {
 	for name, has := range p.has.Users {
 		_, named := p.file.Users[name]
 		switch {
-		case named, name == auth.RootName:
-		case p.o.Prune && contains(p.spared, name):
-			isOther := func(role string) bool { return role != CertificateRole(name) }
-			p.changeRoles(name, has, slices.DeleteFunc(slices.Clone(has), isOther))
+		case named, name == auth.RootName, contains(p.spared, name):
 		case p.o.Prune:
 			p.add(step{action: removeUser, name: name})
 		default:

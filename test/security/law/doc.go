@@ -27,9 +27,10 @@
 // docs/openapi.yaml, which the tests of package httpapi keep equal to the parsers' tables. The calls
 // of v3 come from the protobuf descriptors.
 //
-// Two more laws use the same clusters. In TestLawOfTheView, a client that sees or changes a key has a row
-// in `pando auth who`, and each row's request succeeds. In TestLawOfTheFile, importing an export with
-// --prune changes nothing.
+// Three more laws use the same clusters. In TestLawOfTheView, a client that sees or changes a key has a row
+// in `pando auth who`, also for the directories above that key, and each row's request succeeds. In
+// TestLawOfTheFile, importing an export with --prune changes nothing. In TestLawOfEdits, importing an export
+// with --prune ends the rights of the lines that were deleted from it, or fails and changes nothing.
 //
 //	law_test.go        the course of a run
 //	setup_test.go      the two clusters, and their CAs
@@ -49,6 +50,7 @@
 //	exchange_test.go   sending a request, and finding the secrets in its response
 //	view_test.go       the law of the view
 //	file_test.go       the law of the file
+//	edits_test.go      the law of edits
 //
 // PANDO_TEST_SEED selects the changes and the requests, but not how they interleave with open streams.
 // PANDO_TEST_LAW_TIME repeats each test with the following seeds for so long:

@@ -47,12 +47,16 @@ func TestLawOfTheFile(t *testing.T) {
 
 // pando runs a command as root at the follower, and returns its output.
 func (r *root) pando(args ...string) string {
+	return server.Pando(r.t, append(r.clientFlags(), args...)...)
+}
+
+func (r *root) clientFlags() []string {
 	flags := []string{"--timeout=1m", "--endpoints", r.follower.Endpoint, "--username", r.loginOf(superuser, v2).password}
 	if r.selfManaged {
 		in := func(name string) string { return filepath.Join(r.leader.Dir, config.CertificateDir, name) }
 		flags = append(flags, "--ca-file", in("ca.crt"), "--cert-file", in("root.crt"), "--key-file", in("root.key"))
 	}
-	return server.Pando(r.t, append(flags, args...)...)
+	return flags
 }
 
 func (r *root) export() (file string) {
@@ -62,14 +66,18 @@ func (r *root) export() (file string) {
 // rights returns the rules without the users and roles that have nothing. An import keeps those in an API
 // for which their entry says nothing.
 func (r *root) rights() (all []any) {
-	var rules policy.Rules
-	must.Succeed(r.t, json.Unmarshal([]byte(r.must("GET", "/v2/access?raw=true", "")), &rules))
+	rules := r.storedRules()
 	for _, a := range []policy.Accounts{rules.V2, rules.V3} {
 		maps.DeleteFunc(a.Users, func(_ string, roles []string) bool { return len(roles) == 0 })
 		maps.DeleteFunc(a.Roles, func(_ string, g policy.Grants) bool { return len(g.Read)+len(g.Write) == 0 })
 		all = append(all, a.Users, a.Roles)
 	}
 	return all
+}
+
+func (r *root) storedRules() (rules policy.Rules) {
+	must.Succeed(r.t, json.Unmarshal([]byte(r.must("GET", "/v2/access?raw=true", "")), &rules))
+	return rules
 }
 
 // The model has no user or role of these names.

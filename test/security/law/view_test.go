@@ -73,7 +73,7 @@ func playSeeds(t *testing.T, proved func() bool, play func(*testing.T, uint64, d
 // row is a line of the view.
 type row struct {
 	User, API, Through string
-	Read, Write        bool
+	Read, Write, Below bool
 }
 
 // view has what /v2/access says under the present rules.
@@ -122,6 +122,9 @@ func (v *view) takeTurn() {
 		for range 2 {
 			v.tryRows(pick(v.dice, leaves...))
 		}
+		for _, key := range leaves {
+			v.checkDirectories(key)
+		}
 		v.root.plant(0)
 	})
 	v.leader.applied = v.root.epoch()
@@ -133,7 +136,26 @@ func (v *view) takeTurn() {
 	v.closeStreams(0)
 }
 
+// rowsOf returns the rows about the key itself.
 func (v *view) rowsOf(key string) []row {
+	return slices.DeleteFunc(slices.Clone(v.allRowsOf(key)), func(r row) bool { return r.Below })
+}
+
+// checkDirectories is the law for directories: a client that has a row for a key has one for each directory
+// above that key, or else anybody has one.
+func (v *view) checkDirectories(key string) {
+	for dir := key; dir != "/"; {
+		dir = path.Dir(dir)
+		for _, below := range v.rowsOf(key) {
+			names := func(r row) bool { return r.API == below.API && (r.User == below.User || r.User == "") }
+			if !slices.ContainsFunc(v.allRowsOf(dir), names) {
+				v.judge.violation("%s has the row %+v, but %s has only %+v", key, below, dir, v.allRowsOf(dir))
+			}
+		}
+	}
+}
+
+func (v *view) allRowsOf(key string) []row {
 	if _, known := v.rows[key]; !known {
 		var answer struct{ Rows []row }
 		text, _ := v.root.try(v.follower, "GET", "/v2/access?key="+url.QueryEscape(key), "")

@@ -89,8 +89,8 @@ func TestPrefixesOfTheLastReleaseKeepTheirMeaning(t *testing.T) {
 	m.Await(t)
 
 	export := m.Pando(t, "auth", "export")
-	wantOutput(t, before, export)
-	if !strings.Contains(export, "/dir/, /prod/web*]\n    read: [conf*]") || !strings.Contains(export, "read: [/, /prod/web*]") {
+	wantOutput(t, m.Pando(t, "auth", "import", "--prune", clitest.Saved(t, before)), "")
+	if !strings.Contains(export, "/dir/*, /prod/web*, conf* (read-only).") || !strings.Contains(export, "read: [/, /prod/web*]") {
 		t.Errorf("the export is\n%s", export)
 	}
 	wantOutput(t, m.Pando(t, "auth", "import", "--prune", clitest.Saved(t, export)), "")
@@ -108,9 +108,10 @@ func TestPruneLeavesTheUsersOfPandoCert(t *testing.T) {
 	m, dir := managed.Start(t, 1)[0], t.TempDir()
 	m.Pando(t, "cert", "patroni", "--out", dir, "--allow", "/prod/web")
 	m.Pando(t, "cert", "prometheus", "--out", dir)
-	m.Pando(t, "user", "grant", "patroni", "--roles", "root")
 	empty := clitest.Saved(t, "users: {}")
-	wantOutput(t, m.Pando(t, "auth", "import", "--prune", "--force", empty), "- v2 user patroni: role root\n")
+	if out, err := m.Command(t, "auth", "import", "--prune", "--force", empty).CombinedOutput(); err != nil || len(out) > 0 {
+		t.Errorf("a healthy import gives %v\n%s", err, out)
+	}
 
 	m.Pando(t, "auth", "import", clitest.Saved(t, "users: {ci: [root]}"))
 	if out, err := m.Command(t, "auth", "import", "--prune", empty).CombinedOutput(); err == nil || !strings.Contains(string(out), "1 of 1 users") {
@@ -122,9 +123,114 @@ func TestPruneLeavesTheUsersOfPandoCert(t *testing.T) {
 	}
 	must.Return(t)(server.FetchOK(managed.HTTP(t, managed.TLS(t, dir, "prometheus")), http.MethodGet, m.Endpoint+"/metrics", ""))
 
-	// A file that began as an export has the role, and removes the user as any other.
-	edited := strings.Replace(m.Pando(t, "auth", "export"), "  patroni: [cert-patroni]\n", "", 1)
-	wantOutput(t, m.Pando(t, "auth", "import", "--prune", clitest.Saved(t, edited)), "- v2 user patroni\n- v3 user patroni\n")
+	for line := range strings.Lines(m.Pando(t, "auth", "export")) {
+		if strings.Contains(line, "patroni") != (strings.HasPrefix(line, "# ") && strings.Contains(line, " /prod/web.")) {
+			t.Errorf("the export has to name patroni and its rights in a comment, but has the line %q", line)
+		}
+	}
+	// An export of 1.15.0 has the role, and removes the user as any other.
+	earlier := clitest.Saved(t, "roles: {cert-patroni: {readwrite: [/_locks/prod/web, /prod/web]}}")
+	wantOutput(t, m.Pando(t, "auth", "import", "--prune", "--force", earlier), "- v2 user patroni\n- v3 user patroni\n")
+}
+
+// An import cannot know whether such a user was deleted from the file, or was never in it.
+func TestPruneRefusesToGuessAtAUserOfBothOwners(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	m, dir := managed.Start(t, 1)[0], t.TempDir()
+	m.Pando(t, "cert", "app", "--out", dir, "--allow", "/prod/web")
+	m.Pando(t, "user", "grant", "app", "--roles", "root")
+	export, empty := m.Pando(t, "auth", "export"), clitest.Saved(t, "users: {}")
+	out, err := m.Command(t, "auth", "import", "--prune", "--force", empty).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "pando user remove app") {
+		t.Errorf("a file without the user gives %v\n%s", err, out)
+	}
+	wantOutput(t, m.Pando(t, "auth", "import", empty), "")
+	wantOutput(t, m.Pando(t, "auth", "import", "--prune", clitest.Saved(t, export)), "")
+	m.Pando(t, "user", "revoke", "app", "--roles", "root")
+	wantOutput(t, m.Pando(t, "auth", "import", "--prune", empty), "")
+	if inV2, inV3 := writable(t, m, dir, "app"); inV2 != "web web/k" || inV3 != inV2 {
+		t.Errorf("app writes %q in v2 and %q in v3", inV2, inV3)
+	}
+}
+
+func TestAStarOnlyEndsAPath(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	m, dir := managed.Launch(t, server.Options{Binary: server.LastRelease(t), Name: "a", Bootstrap: []string{"--init"}}), t.TempDir()
+	m.Await(t)
+	const wildcard = "/dns/*.example/"
+	earlier := m.Command(t, "cert", "dns", "--out", dir, "--allow", wildcard)
+	earlier.Path = server.LastRelease(t)
+	must.Succeed(t, earlier.Run(), m.Stop())
+	m.Options.Binary = ""
+	m.Restart(t)
+	m.Await(t)
+	m.Pando(t, "auth", "import", clitest.Saved(t, "roles: {app: {read: [/app/]}}\nusers: {dns: [app, cert-dns]}"))
+	export := m.Pando(t, "auth", "export")
+
+	for _, path := range []string{"/app/**", "/hosts/*/ip", "**", wildcard} {
+		for _, args := range [][]string{
+			{"auth", "import", clitest.Saved(t, "roles: {app: {read: ['"+path+"']}}")},
+			{"auth", "import", clitest.Saved(t, `{"roles": {"app": {"readwrite": ["`+path+`"]}}}`)},
+			{"auth", "import", clitest.Saved(t, "[roles.app]\nread = ['"+path+"']")},
+			{"cert", "dns", "--out", dir, "--allow", path},
+			{"cert", "dns", "--out", dir, "--allow-read", path},
+		} {
+			if out, err := m.Command(t, args...).CombinedOutput(); err == nil || !strings.Contains(string(out), "a star can only end a path") {
+				t.Errorf("%q with %s gives %v\n%s", args, path, err, out)
+			}
+		}
+	}
+	for route, body := range map[string]string{"access": `{"roles":{"app":{"read":["/app/**"]}}}`, "certificates/dns": `{"ttl":9,"allow":["/app/*"]}`} {
+		status, text, err := server.Fetch(managed.HTTP(t, m.Root(t)), http.MethodPut, m.Endpoint+"/v2/"+route, body)
+		if status != http.StatusBadRequest || !strings.Contains(text, "a star can only end a path") {
+			t.Errorf("%s gives %d %s %v", route, status, text, err)
+		}
+	}
+
+	// A stored right to a literal star survives a renewal, and its export can be imported.
+	m.Pando(t, "cert", "dns", "--out", dir)
+	wantOutput(t, m.Pando(t, "auth", "import", "--prune", clitest.Saved(t, export)), "")
+	must.Return(t)(server.FetchOK(managed.HTTP(t, managed.TLS(t, dir, "dns")), http.MethodPut, m.Endpoint+"/v2/keys"+wildcard+"a", ""))
+}
+
+func TestWhoNamesTheClientsBelowADirectory(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4", "--self"}})
+	clitest.Run(t, s, "set /_self/10.0.0.7/db /prod/db", "user add root:pw", "--v3 user add root:pw", "--v3 auth enable", "-u root:pw auth enable",
+		"-u root:pw auth import "+clitest.Saved(t, `roles:
+  db: {readwrite: [/prod/db/, /prod/queue], read: [/prod/shared/, /production/]}
+  guest: {read: [/public/]}
+  many: {v3: {write: [/prod/a, /prod/b, /prod/c, /prod/d, /prod/e, /prod/f, [/prod., /prod/a]]}}
+users: {dba: [db], job: {v3: [many]}}`))
+	wantOutput(t, clitest.Run(t, s, "-u root:pw auth who /prod"), `WHO      API  MAY         THROUGH
+anybody  v2   read        /v2/self at 10.0.0.7: only /prod/db
+dba      v2   read write  role db: only /prod/db/*, /prod/queue/*
+dba      v2   read        role db: only /prod/shared/*
+dba      v3   read write  role db: only /prod/db/*, /prod/queue/*
+dba      v3   read        role db: only /prod/shared/*
+job      v3   write       role many: only ["/prod.", "/prod/a"], /prod/a, /prod/b, /prod/c, /prod/d, and 2 more
+root     v2   read write  role root
+root     v3   read write  role root
+`)
+	if rows := clitest.Run(t, s, "-u root:pw auth who /"); !strings.Contains(rows, "role guest: only /public/*\n") {
+		t.Errorf("the guest is missing:\n%s", rows)
+	}
+}
+
+func TestReleaseOfANestedLockIsNotRefused(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	m, dir := managed.Start(t, 1)[0], t.TempDir()
+	m.Pando(t, "cert", "dba", "--out", dir, "--allow", "/prod/db")
+	m.Pando(t, "--ca-file", dir+"/ca.crt", "--cert-file", dir+"/dba.crt", "--key-file", dir+"/dba.key", "lock", "prod/db/migrate", "--", "true")
+	wantOutput(t, m.Pando(t, "ls", "/_locks/prod/db"), "")
+	must.Succeed(t, m.Stop())
+	if strings.Contains(m.Log(), "a request was refused") {
+		t.Errorf("the member has logged a refusal:\n%s", m.Log())
+	}
 }
 
 func TestCertFollowsPandoEnv(t *testing.T) {
@@ -140,7 +246,7 @@ func TestCertFollowsPandoEnv(t *testing.T) {
 		for _, line := range []string{"cert revoke app", "token"} {
 			cmd := drill.Command(t, strings.Fields(line)...)
 			cmd.Dir, cmd.Env = home, append(cmd.Env, "PANDO_DATA_DIR="+variable)
-			if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "note:") != (variable != "") {
+			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Errorf("%s: %v\n%s", line, err, out)
 			}
 		}

@@ -112,6 +112,11 @@ func (r *CertificateRequest) check(name string) error {
 	case r.prefixes() > maxPrefixes:
 		return refuse(http.StatusBadRequest, "a certificate can have up to %d paths", maxPrefixes)
 	}
+	for _, prefix := range slices.Concat(r.Allow, r.AllowRead) {
+		if err := policy.CheckStars(prefix + "*"); err != nil {
+			return refuse(http.StatusBadRequest, "%s: %v", policy.Word(prefix+"*"), err)
+		}
+	}
 	return errors.Join(CheckName(name), checkTTL(r.TTL))
 }
 
