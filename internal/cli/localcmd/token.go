@@ -16,15 +16,16 @@ import (
 )
 
 // TokenHelp explains `pando token`.
-const TokenHelp = `Run it on any member of a cluster that began with --init. Any number of machines
-can join with one token until it expires. Whoever has it can become a member, so
-keep it like root's password.`
+const TokenHelp = `Run it on any member of a cluster that began with --init, or elsewhere with
+--endpoints and a root's certificate. Any number of machines can join with one
+token until it expires. Whoever has it can become a member, so keep it like
+root's password.`
 
 // Token is `pando token`.
 func Token(f *flags.Set) session.Action {
 	lasts := ttlOf(24 * time.Hour)
 	f.Var(&lasts, "ttl", "`Time` after which the token expires, such as 10m or 7d.")
-	create := onMember(f, func(ctx context.Context, s *session.Session, m *enroll.Local, _ []string) error {
+	create := onCluster(f, func(ctx context.Context, s *session.Session, m enroll.Issuer, _ []string) error {
 		t, err := change(ctx, func(ctx context.Context) (enroll.NewToken, error) { return m.NewToken(ctx, lasts.duration()) })
 		if err != nil {
 			return err
@@ -40,12 +41,12 @@ func Token(f *flags.Set) session.Action {
 }
 
 // TokenList is `pando token list`.
-func TokenList(f *flags.Set) session.Action { return onMember(f, listTokens) }
+func TokenList(f *flags.Set) session.Action { return onCluster(f, listTokens) }
 
 // TokenRevoke is `pando token revoke`.
-func TokenRevoke(f *flags.Set) session.Action { return onMember(f, revokeToken, "ID") }
+func TokenRevoke(f *flags.Set) session.Action { return onCluster(f, revokeToken, "ID") }
 
-func listTokens(ctx context.Context, s *session.Session, m *enroll.Local, _ []string) error {
+func listTokens(ctx context.Context, s *session.Session, m enroll.Issuer, _ []string) error {
 	all, err := m.Tokens(ctx)
 	if err != nil {
 		return err
@@ -60,7 +61,7 @@ func listTokens(ctx context.Context, s *session.Session, m *enroll.Local, _ []st
 }
 
 // revokeToken sends the ID only, also if it was given the token.
-func revokeToken(ctx context.Context, s *session.Session, m *enroll.Local, words []string) error {
+func revokeToken(ctx context.Context, s *session.Session, m enroll.Issuer, words []string) error {
 	id := strings.TrimSpace(words[0])
 	if strings.Trim(id, "0123456789abcdef") != "" {
 		t, err := enroll.ReadToken(id)

@@ -2,11 +2,13 @@ package join
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"pando/test/harness/managed"
 	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 func TestOnlyPrefixesChangeTheRightsOfACertificate(t *testing.T) {
@@ -52,17 +54,46 @@ func TestOnlyPrefixesChangeTheRightsOfACertificate(t *testing.T) {
 	fails(t, m, "root may do everything", "cert", "root", "--out", "-", "--allow-read", "/")
 }
 
-// A variable cannot send `pando token` to another cluster, so the command says where it has gone.
-func TestTokenSaysThatItStaysOnThisMachine(t *testing.T) {
+// cert and token go where `pando set` goes, also on the machine of another cluster's member.
+func TestCertAndTokenObeyTheVariables(t *testing.T) {
 	t.Parallel()
-	const other = "https://other.invalid:2379"
-	m := managed.Start(t, 1)[0]
-	for endpoint, noted := range map[string]bool{m.Endpoint: false, other: true, other + "," + m.Endpoint: false} {
-		cmd := m.Command(t, "token", "list")
-		cmd.Env = append(cmd.Env, "ETCDCTL_ENDPOINTS="+endpoint)
-		out, err := cmd.CombinedOutput()
-		if err != nil || strings.Contains(string(out), "whatever ETCDCTL_ENDPOINTS says") != noted {
-			t.Errorf("with %s: %v\n%s", endpoint, err, out)
+	staging, production, out := managed.Start(t, 1)[0], managed.Start(t, 1)[0], t.TempDir()
+	production.Pando(t, "cert", "root", "--out", out)
+	onStaging := func(line string, variables ...string) (string, error) {
+		cmd := staging.Command(t, strings.Fields(line)...)
+		cmd.Env = slices.Concat([]string{"PANDO_DATA_DIR=" + staging.Dir}, server.PatientClient, variables)
+		text, err := cmd.CombinedOutput()
+		return string(text), err
+	}
+	toProduction := []string{"PANDO_ENDPOINTS=" + production.Endpoint, "ETCDCTL_CA_FILE=" + out + "/ca.crt",
+		"ETCDCTL_CERT_FILE=" + out + "/root.crt", "ETCDCTL_KEY_FILE=" + out + "/root.key"}
+	for _, c := range []struct {
+		variables []string
+		flags     string
+		hit       *managed.Member // nil if the commands fail
+	}{
+		{toProduction, "", production},
+		{toProduction, " --data-dir " + staging.Dir, staging},
+		{toProduction[:1], "", nil},
+		{slices.Concat(staging.Env(t), toProduction[:1]), "", nil},
+		{[]string{"ETCDCTL_ENDPOINTS=" + strings.TrimPrefix(staging.Endpoint, "https://")}, "", staging},
+		{nil, "", staging},
+	} {
+		tokens := map[*managed.Member]string{}
+		for _, m := range []*managed.Member{staging, production} {
+			m.Pando(t, "cert", "app", "--out", "-")
+			tokens[m] = m.Pando(t, "token", "list")
+		}
+		for _, line := range []string{"cert revoke app", "token"} {
+			if text, err := onStaging(line+c.flags, c.variables...); (err == nil) != (c.hit != nil) {
+				t.Errorf("%s%s with %q: %v\n%s", line, c.flags, c.variables, err, text)
+			}
+		}
+		for m, before := range tokens {
+			revoked, added := !strings.Contains(m.Pando(t, "cert", "list"), "app "), m.Pando(t, "token", "list") != before
+			if revoked != (m == c.hit) || added != (m == c.hit) {
+				t.Errorf("with %q%s, %s has lost app: %t, and has a new token: %t", c.variables, c.flags, m.Endpoint, revoked, added)
+			}
 		}
 	}
 }

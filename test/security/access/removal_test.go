@@ -51,7 +51,7 @@ func TestFirstCertificateRacesWithTheDeletion(t *testing.T) {
 	t.Parallel()
 	members := managed.Start(t, 2, "--bcrypt-cost=4")
 	issuer, deleter := members[0], members[1]
-	certificates := enroll.CertificatesAt([]string{issuer.Endpoint}, issuer.Root(t))
+	certificates := enroll.IssuerAt([]string{issuer.Endpoint}, issuer.Root(t))
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must.Succeed(t, err)
 	public, err := x509.MarshalPKIXPublicKey(key.Public())

@@ -32,7 +32,7 @@
 //
 // On any machine:
 //
-//	certificates.go  sends the requests of `pando cert`
+//	issuer.go   sends the requests of `pando cert` and `pando token`
 //
 // It promises
 //   - that a joiner sends its secret only to a member of the cluster that made the token;

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -69,24 +67,6 @@ func ReadLocal(dataDir string) (*Local, error) {
 		return nil, err
 	}
 	return &Local{DirOf(full), s.Endpoint}, nil
-}
-
-// NewToken makes a token.
-func (l *Local) NewToken(ctx context.Context, ttl time.Duration) (t NewToken, err error) {
-	err = l.call(ctx, http.MethodPost, tokensRoute, TokenRequest{Seconds(ttl)}, &t)
-	return t, err
-}
-
-// Tokens lists the valid tokens.
-func (l *Local) Tokens(ctx context.Context) ([]TokenRecord, error) {
-	var list tokenList
-	err := l.call(ctx, http.MethodGet, tokensRoute, nil, &list)
-	return list.Tokens, err
-}
-
-// RevokeToken ends the token with that ID.
-func (l *Local) RevokeToken(ctx context.Context, id string) error {
-	return l.call(ctx, http.MethodDelete, tokensRoute+"/"+url.PathEscape(id), nil, new(TokenRecord))
 }
 
 // Seconds is a TTL as requests have it, rounded up.

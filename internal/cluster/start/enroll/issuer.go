@@ -11,47 +11,66 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"pando/internal/network/endpoint"
 	"pando/internal/network/peer"
 )
 
-// Certificates sends the requests of `pando cert`. An error that is a *peer.Refusal with a status below
-// 500 means that nothing has changed.
-type Certificates struct {
+// Issuer sends the requests of `pando cert` and `pando token` to a cluster. An error that is a
+// *peer.Refusal with a status below 500 means that nothing has changed.
+type Issuer struct {
 	call func(ctx context.Context, method, path string, request, answer any) error
 }
 
-// Certificates asks the member on this machine, as root.
-func (l *Local) Certificates() Certificates { return Certificates{l.call} }
+// Issuer asks the member on this machine, as root.
+func (l *Local) Issuer() Issuer { return Issuer{l.call} }
 
-// CertificatesAt asks the first of some endpoints that takes the request.
-func CertificatesAt(endpoints []string, config *tls.Config) Certificates {
-	return Certificates{remote{endpoints, config}.call}
+// IssuerAt asks the first of some endpoints that takes the request.
+func IssuerAt(endpoints []string, config *tls.Config) Issuer {
+	return Issuer{remote{endpoints, config}.call}
+}
+
+// NewToken makes a token.
+func (i Issuer) NewToken(ctx context.Context, ttl time.Duration) (t NewToken, err error) {
+	err = i.call(ctx, http.MethodPost, tokensRoute, TokenRequest{Seconds(ttl)}, &t)
+	return t, err
+}
+
+// Tokens lists the valid tokens.
+func (i Issuer) Tokens(ctx context.Context) ([]TokenRecord, error) {
+	var list tokenList
+	err := i.call(ctx, http.MethodGet, tokensRoute, nil, &list)
+	return list.Tokens, err
+}
+
+// RevokeToken ends the token with that ID.
+func (i Issuer) RevokeToken(ctx context.Context, id string) error {
+	return i.call(ctx, http.MethodDelete, tokensRoute+"/"+url.PathEscape(id), nil, new(TokenRecord))
 }
 
 // Issue gets a certificate for a name.
-func (c Certificates) Issue(ctx context.Context, name string, r CertificateRequest) (made Certificate, err error) {
-	err = c.call(ctx, http.MethodPut, holderPath(name), r, &made)
+func (i Issuer) Issue(ctx context.Context, name string, r CertificateRequest) (made Certificate, err error) {
+	err = i.call(ctx, http.MethodPut, holderPath(name), r, &made)
 	return made, err
 }
 
 // Holders lists the names that have certificates.
-func (c Certificates) Holders(ctx context.Context) ([]Holder, error) {
+func (i Issuer) Holders(ctx context.Context) ([]Holder, error) {
 	var list holderList
-	err := c.call(ctx, http.MethodGet, certificatesRoute, nil, &list)
+	err := i.call(ctx, http.MethodGet, certificatesRoute, nil, &list)
 	return list.Holders, err
 }
 
 // Revoke ends all certificates of a name.
-func (c Certificates) Revoke(ctx context.Context, name string) (r Revocation, err error) {
-	err = c.call(ctx, http.MethodDelete, holderPath(name), nil, &r)
+func (i Issuer) Revoke(ctx context.Context, name string) (r Revocation, err error) {
+	err = i.call(ctx, http.MethodDelete, holderPath(name), nil, &r)
 	return r, err
 }
 
 // RevokeOlder ends all certificates of a name but the newest.
-func (c Certificates) RevokeOlder(ctx context.Context, name string) (h Holder, err error) {
-	err = c.call(ctx, http.MethodPost, holderPath(name)+olderSuffix, nil, &h)
+func (i Issuer) RevokeOlder(ctx context.Context, name string) (h Holder, err error) {
+	err = i.call(ctx, http.MethodPost, holderPath(name)+olderSuffix, nil, &h)
 	return h, err
 }
 
@@ -98,5 +117,5 @@ func explainMissingRoute(refusal *peer.Refusal) error {
 	if refusal.Message != "404 Not Found" { // a missing name has its own message
 		return refusal
 	}
-	return refuse(refusal.Status, "this server issues no certificates: only a Pando cluster that began with --init does")
+	return refuse(refusal.Status, "this server issues no certificates or tokens: only a Pando cluster that began with --init does")
 }
