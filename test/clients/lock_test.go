@@ -28,9 +28,11 @@ func TestPythonEtcdSharesLocks(t *testing.T) {
 		run(t, "", "/usr/bin/python3", "-c", start+code, s.Endpoint)
 	}
 	options := client.LockOptions{TTL: time.Hour}
-	nested, err := c.Lock(t.Context(), "a/b/c", options) // leaves the empty directory b in the queue
-	must.Succeed(t, err)
-	must.Succeed(t, nested.Unlock())
+	for _, name := range []string{"a/b/c", "a/0/b/c", "a/-/c"} { // their directories are in the queue of a
+		nested, err := c.Lock(t.Context(), name, options)
+		must.Succeed(t, err)
+		must.Succeed(t, nested.Unlock())
+	}
 	held, err := c.Lock(t.Context(), "a", options)
 	must.Succeed(t, err)
 	python("assert not lock.acquire(blocking=False); lock.release()")
