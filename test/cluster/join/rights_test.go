@@ -75,6 +75,7 @@ func TestCertAndTokenObeyTheVariables(t *testing.T) {
 		{toProduction, "", production},
 		{toProduction, " --data-dir " + staging.Dir, staging},
 		{toProduction[:1], "", nil},
+		{toProduction[1:], "", nil},
 		{slices.Concat(staging.Env(t), toProduction[:1]), "", nil},
 		{[]string{"ETCDCTL_ENDPOINTS=" + strings.TrimPrefix(staging.Endpoint, "https://")}, "", staging},
 		{nil, "", staging},
@@ -85,7 +86,8 @@ func TestCertAndTokenObeyTheVariables(t *testing.T) {
 			tokens[m] = m.Pando(t, "token", "list")
 		}
 		for _, line := range []string{"cert revoke app", "token"} {
-			if text, err := onStaging(line+c.flags, c.variables...); (err == nil) != (c.hit != nil) {
+			text, err := onStaging(line+c.flags, c.variables...)
+			if (err == nil) != (c.hit != nil) || (err != nil && !strings.Contains(text, "--data-dir")) {
 				t.Errorf("%s%s with %q: %v\n%s", line, c.flags, c.variables, err, text)
 			}
 		}

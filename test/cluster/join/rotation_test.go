@@ -101,6 +101,8 @@ func TestRotationFromAnotherMachine(t *testing.T) {
 
 	fails(t, m, "has no certificate", "cert", "revoke", "nobody", "--older")
 	fails(t, m, "no effect with --endpoints", "cert", "list", "--endpoints", m.Endpoint, "--data-dir", m.Dir)
-	fails(t, m, "in --endpoints", "cert", "list", "--ca-file", first+"/ca.crt")
+	if out, status := server.TryPando(t, "cert", "list", "--ca-file", first+"/ca.crt"); status == 0 || !strings.Contains(out, "in --endpoints") {
+		t.Errorf("a certificate without endpoints gives status %d: %s", status, out)
+	}
 	fails(t, m, "began with --init", "cert", "list", "--endpoints", server.Start(t, server.Options{}).Endpoint)
 }

@@ -97,7 +97,7 @@ func (r remote) call(ctx context.Context, method, path string, request, answer a
 		}
 		switch {
 		case isTLSAlert(err):
-			err = errors.New("the member refuses the certificate in --cert-file, and its log says why")
+			err = errors.New("the member refuses the certificate in --cert-file, or the lack of one, and its log says why")
 		case err == nil, sent.Load() && method != http.MethodGet:
 			return err
 		}
