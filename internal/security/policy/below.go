@@ -78,13 +78,12 @@ func (q *question) parts(role apiRole) []part {
 		return parts
 	}
 	g, dir := q.rules.of(role.api).Roles[role.name], q.directory(role.api)
-	if role.name == "" || role.name == auth.RootName {
-		all := []Pattern{Pattern(dir + "*")}
-		g = Grants{all, all}
+	reason := "role " + Word(role.name)
+	if role.name == "" {
+		reason = "no passwords"
 	}
-	reason := "no passwords"
-	if role.name != "" {
-		reason = "role " + Word(role.name)
+	if role.name == "" || role.name == auth.RootName {
+		return []part{{true, true, reason + ": the keys below " + Word(dir), []string{dir + "k"}}}
 	}
 	add := func(read, write bool, patterns []Pattern) {
 		if samples, names := patternsBelow(dir, patterns); samples != nil {

@@ -1,34 +1,55 @@
 package policy
 
-import "net/http"
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
 
 // A user has one owner. A program is a user whose only role is the one that `pando cert` has made for it,
 // and who shares that role with nobody. `pando cert` owns a program, so an export names it only in a
 // note, and Prune leaves it alone. A file owns every other user.
 
-// hasOwnRole reports whether a user has the role that `pando cert` makes for that user.
-func (r *Rules) hasOwnRole(name string) bool {
-	role := CertificateRole(name)
-	return contains(r.V2.Users[name], role) || contains(r.V3.Users[name], role)
+// roleLists has the sorted roles of each user, in both APIs together.
+type roleLists map[string][]string
+
+func (r *Rules) roleLists() roleLists {
+	all := roleLists{}
+	for _, name := range r.userNames(bothAPIs) {
+		all[name] = sortedSet(r.V2.Users[name], r.V3.Users[name])
+	}
+	return all
 }
 
-// programs returns the sorted users that `pando cert` owns.
-func (r *Rules) programs() (names []string) {
+// programs returns those holders of certificates that are programs, sorted.
+func (all roleLists) programs(holders []string) (names []string) {
 	usersOf := map[string]int{}
-	for _, name := range r.userNames(bothAPIs) {
-		for _, role := range r.allRoles(name) {
+	for _, roles := range all {
+		for _, role := range roles {
 			usersOf[role]++
 		}
 	}
-	for _, name := range sortedSet(r.Holders) {
-		if r.hasOwnRole(name) && len(r.allRoles(name)) == 1 && usersOf[CertificateRole(name)] == 1 {
+	for _, name := range sortedSet(holders) {
+		if own := CertificateRole(name); slices.Equal(all[name], []string{own}) && usersOf[own] == 1 {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-func (r *Rules) allRoles(user string) []string { return sortedSet(r.V2.Users[user], r.V3.Users[user]) }
+// notesOnPrograms names the programs that a file lists, because deleting their lines would not remove them.
+func notesOnPrograms(r *Rules, f *File) []string {
+	all := roleLists{}
+	for name, user := range f.Users {
+		all[name] = sortedSet(user.Roles, user.V2, user.V3)
+	}
+	names := all.programs(r.Holders)
+	if names == nil {
+		return nil
+	}
+	return []string{"these users belong to `pando cert`, so only `pando user remove` removes them. " +
+		"Delete them and their roles from the file: " + strings.Join(names, ", ")}
+}
 
 // sparedByPrune returns the sorted programs that a file does not name, neither by their user nor by their role.
 //
@@ -39,18 +60,23 @@ func sparedByPrune(r *Rules, f *File, prune bool) (spared []string, err error) {
 	if !prune {
 		return nil, nil
 	}
-	programs := r.programs()
+	all := r.roleLists()
+	programs := all.programs(r.Holders)
 	for _, name := range sortedSet(r.Holders) {
+		own := CertificateRole(name)
 		_, namesUser := f.Users[name]
-		_, namesRole := f.Roles[CertificateRole(name)]
+		_, namesRole := f.Roles[own]
 		switch {
-		case namesUser, namesRole, !r.hasOwnRole(name):
+		case namesUser, namesRole, !contains(all[name], own):
 		case contains(programs, name):
 			spared = append(spared, name)
 		default:
-			return nil, refuse(http.StatusConflict, "the file omits the user %s, which has a role of `pando cert`, and either has "+
-				"another role or shares that one. To end its certificates, run `pando user remove %[1]s`. To keep them, "+
-				"copy the user and its roles from `pando auth export`, or undo that grant", Word(name))
+			why := "another user has its role " + own
+			if others := without(all[name], []string{own}); others != nil {
+				why = "it also has the role " + Word(others[0])
+			}
+			return nil, refuse(http.StatusConflict, "the file omits %s, a user of `pando cert`, but %s. To end its certificates, run "+
+				"`pando user remove %[1]s`. To keep them, revoke that role, or copy the user from `pando auth export`", name, why)
 		}
 	}
 	return spared, nil

@@ -147,7 +147,11 @@ func TestPruneRefusesToGuessAtAUserOfBothOwners(t *testing.T) {
 	}
 	wantOutput(t, m.Pando(t, "auth", "import", empty), "")
 	wantOutput(t, m.Pando(t, "auth", "import", "--prune", clitest.Saved(t, export)), "")
-	m.Pando(t, "user", "revoke", "app", "--roles", "root")
+	edited := clitest.Saved(t, strings.Replace(export, "app: {v2: [cert-app, root], v3: [cert-app]}", "app: [cert-app]", 1))
+	out, err = m.Command(t, "auth", "import", edited).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "their roles from the file: app\n") {
+		t.Errorf("a file that gives the user back to `pando cert` gives %v\n%s", err, out)
+	}
 	wantOutput(t, m.Pando(t, "auth", "import", "--prune", empty), "")
 	if inV2, inV3 := writable(t, m, dir, "app"); inV2 != "web web/k" || inV3 != inV2 {
 		t.Errorf("app writes %q in v2 and %q in v3", inV2, inV3)

@@ -180,7 +180,7 @@ func TestBadFilesAreRefused(t *testing.T) {
 		good + "  r: {read: /a/}\n":    "line 3: read needs a list",
 		good + "  r: {read: ['']}\n":   "line 3: role r: a path is empty",
 		good + "  r:\n    read:\n      - /a/\n        /b/\n": `line 5: "/a/ /b/" would be one path`,
-		good + "  r: {read: [*]}\n":                          "line 3: there is a * or & that begins a value; put the value into quotes",
+		good + "  q: {read: ['a *']}\n  r: {read: [*]}\n":    "line 4: did not find expected alphabetic or numeric character. If a value begins with * or &, put the value into quotes",
 		good + "  root: {}\n":                                "line 3: role root: a file cannot change root",
 		good + "users:\n  - ann\n":                           "line 3: users has to have a line NAME",
 		good + "users:\n  ann:\n":                            "line 4: ann needs a list",
