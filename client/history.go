@@ -124,6 +124,11 @@ type Load struct {
 	Bytes        uint64 `json:"bytes"`   // of requests and answers
 	Watches      int64  `json:"watches"` // that are open now
 	ForwardedFor string `json:"forwardedFor,omitempty"`
+
+	// Method and Key are those of a recent request, and Watched is the key of an open watch.
+	Method  string `json:"method,omitempty"`
+	Key     string `json:"key,omitempty"`
+	Watched string `json:"watched,omitempty"`
 }
 
 // Top lists the busiest clients first. It waits for members that are silent, so only ctx limits it.

@@ -32,7 +32,7 @@ type History struct {
 const (
 	// maxLast bounds the parameter last, whose records are kept in memory.
 	maxLast = 1000
-	// barrierPatience is how long a history waits for the leader. Without one it is still worth having.
+	// barrierPatience is how long a query waits for the leader. Without one, its result is still worth having.
 	barrierPatience = 2 * time.Second
 )
 
@@ -40,6 +40,9 @@ const (
 func (h *History) ServeTop(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Has("recent") {
 		return h.serveWarnings(w, r)
+	}
+	if _, err := h.authorizeAnew(w, r); err != nil {
+		return err
 	}
 	loads, gaps := h.Cluster.Top(r.Context())
 	w.Header()["Content-Type"] = wire.TypeJSON
@@ -97,14 +100,13 @@ func (h *History) ServeRecords(w http.ResponseWriter, r *http.Request) error {
 	if query.Keys == audit.KeyV2 && !h.Gate.Guard.Serves(h.Server.View(), access.WithV2) {
 		return gate.ErrNotServed
 	}
-	var gaps []audit.Gap
-	ctx, cancel := context.WithTimeout(r.Context(), barrierPatience)
-	defer cancel()
-	if h.Server.ReadBarrier(ctx) != nil {
-		gaps = append(gaps, audit.Gap{Message: "the member that was asked reaches no leader: the latest changes may be missing"})
-	}
-	if err := h.Gate.AuthorizeOperator(w, r); err != nil { // by what is known now
+	caughtUp, err := h.authorizeAnew(w, r)
+	if err != nil {
 		return err
+	}
+	var gaps []audit.Gap
+	if !caughtUp {
+		gaps = append(gaps, audit.Gap{Message: "the member that was asked reaches no leader: the latest changes may be missing"})
 	}
 	list := &lineList{out: &paced{w: w}, text: []byte(`{"records":[`)}
 	w.Header()["Content-Type"] = wire.TypeJSON
@@ -114,6 +116,15 @@ func (h *History) ServeRecords(w http.ResponseWriter, r *http.Request) error {
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	return nil
+}
+
+// authorizeAnew guards the names of keys. It checks the caller again once this member has caught up,
+// because passwords may be on by now.
+func (h *History) authorizeAnew(w http.ResponseWriter, r *http.Request) (caughtUp bool, err error) {
+	ctx, cancel := context.WithTimeout(r.Context(), barrierPatience)
+	defer cancel()
+	caughtUp = h.Server.ReadBarrier(ctx) == nil
+	return caughtUp, h.Gate.AuthorizeOperator(w, r)
 }
 
 // writeRecords writes the last records of a query, or all if last is 0.

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"encoding/base64"
 	"net/http"
 	"strings"
@@ -58,12 +59,19 @@ func certifiedName(r *http.Request) string {
 // Count finds the client of a request and counts the request for it. user is the name that its
 // password has proved, if any.
 func (g *Gate) Count(r *http.Request, user string) *traffic.Client {
+	return g.CountAs(r, user, r.Method, r.URL.Path)
+}
+
+// CountAs is Count for a request that `pando top` shows with a method and a key, "" for the root.
+func (g *Gate) CountAs(r *http.Request, user, method, key string) *traffic.Client {
 	if user == "" && r.TLS != nil && g.Guard.CertificatesNameUsers() {
 		user = certifiedName(r)
 	}
 	client := g.Clients.Client(traffic.Identity{
 		API: traffic.V2, Address: wire.ClientAddress(r), User: user, ForwardedFor: traffic.LastForwarded(r.Header["X-Forwarded-For"]),
 	})
-	client.Requested()
+	if client.Requested() {
+		client.Describe(method, cmp.Or(key, "/"))
+	}
 	return client
 }

@@ -52,7 +52,7 @@ func (q *request) waitForKey(v *store.View, tag uint64) error {
 		return wire.OverBudget(q.w, budget.ErrWatchers, causeTooManyWatchers)
 	}
 	k.cost = int32(cost)
-	k.client.Watching(1)
+	k.client.BeginWatch(&k.permit.path)
 	if parking := parkerOf(q.w); parking != nil {
 		k.startTimer(q.added, parking.Waker())
 		parking.ParkUnanswered(k.answerParked, k.close)
@@ -95,7 +95,7 @@ func (k *keyWait) close() {
 	if k.timer != nil {
 		k.timer.Stop()
 	}
-	k.client.Watching(-1)
+	k.client.EndWatch(&k.permit.path)
 	k.gate.Budget.CloseWatch(int64(k.cost))
 }
 

@@ -172,7 +172,7 @@ func (t *transaction) authorize() (*store.View, error) {
 		return err
 	})
 	if t.client == nil {
-		t.client = t.h.gate.Count(t.r, user)
+		t.client = t.h.gate.CountAs(t.r, user, "TXN", wire.ClientKey(t.Ops[0].Path))
 	}
 	if refused, ok := errors.AsType[*parse.OpError](err); ok {
 		t.h.gate.RecordRefusal(t.asRequest(refused.Op), t.client, &t.Ops[refused.Op].Command, err)

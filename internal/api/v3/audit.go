@@ -25,7 +25,8 @@ import (
 const forwardedFor = "x-forwarded-for"
 
 // count finds the client of a call, and has the call and its bytes counted for it unless it is a probe.
-func (c *callers) count(ctx context.Context, probe bool) *traffic.Client {
+// The request is nil for a stream.
+func (c *callers) count(ctx context.Context, method string, request any, probe bool) *traffic.Client {
 	call := grpcserver.CallOf(ctx)
 	if call == nil || c.options.Clients == nil {
 		return nil
@@ -42,10 +43,20 @@ func (c *callers) count(ctx context.Context, probe bool) *traffic.Client {
 	}
 	client := c.options.Clients.Client(id)
 	if !probe {
-		client.Requested()
+		countRequest(client, method, request)
 		call.CountFor(client)
 	}
 	return client
+}
+
+func countRequest(client *traffic.Client, method string, request any) {
+	if !client.Requested() {
+		return
+	}
+	if watch, ok := request.(*pb.WatchRequest); ok {
+		request = watch.GetCreateRequest()
+	}
+	client.Describe(path.Base(method), string(keyOf(request)))
 }
 
 func hostOf(address string) string {

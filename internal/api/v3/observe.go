@@ -53,6 +53,7 @@ type observer struct {
 
 // method is what is called for each call of it.
 type method struct {
+	name           string
 	began          func()
 	ended          func(codes.Code, time.Duration)
 	received, sent func() // for each message of a stream
@@ -72,7 +73,7 @@ func (o *observer) observeMethods(services map[string]grpc.ServiceInfo) {
 			name := "/" + service + "/" + m.Name
 			began, ended := o.options.Observer.Method(name, kind)
 			received, sent := o.options.Observer.Messages(name)
-			o.methods[name] = method{began, ended, received, sent}
+			o.methods[name] = method{name, began, ended, received, sent}
 		}
 	}
 }
@@ -107,7 +108,7 @@ func (o *observer) observeUnary(ctx context.Context, request any, info *grpc.Una
 	if key := keyOf(request); key != nil && !probe {
 		o.options.Observer.KeyV3(string(key))
 	}
-	timed := &timedContext{Context: ctx, client: o.callers.count(ctx, probe)}
+	timed := &timedContext{Context: ctx, client: o.callers.count(ctx, info.FullMethod, request, probe)}
 	answer, err := next(timed, request)
 	took := time.Since(began)
 	m.ended(status.Code(err), took)
@@ -131,7 +132,7 @@ func (o *observer) observeStream(server any, stream grpc.ServerStream, info *grp
 	m, began := o.methods[info.FullMethod], time.Now()
 	m.began()
 	o.options.Observer.Called(true, clientVersion(stream.Context()))
-	client := o.callers.count(stream.Context(), false)
+	client := o.callers.count(stream.Context(), info.FullMethod, nil, false)
 	err := next(server, countedStream{streamWith{stream, traffic.WithClient(stream.Context(), client)}, m, client})
 	o.callers.recordRefusal(client, info.FullMethod, nil, err)
 	if stream.Context().Err() == nil { // or else the client has ended the stream
@@ -153,7 +154,7 @@ func (s countedStream) RecvMsg(m any) error {
 	err := s.ServerStream.RecvMsg(m)
 	if err == nil {
 		s.method.received()
-		s.client.Requested()
+		countRequest(s.client, s.method.name, m)
 	}
 	return err
 }

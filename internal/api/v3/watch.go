@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"time"
+	"unsafe"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -46,6 +47,7 @@ type watches struct {
 type watcher struct {
 	id       int64
 	key, end []byte
+	name     string // the bytes of key, not a copy
 	filters  []mvcc.FilterFunc
 	from     int64              // the revision at which the feed starts it
 	created  int64              // the revision in the header of its creation
@@ -86,8 +88,8 @@ func (w *watchServer) Watch(stream pb.Watch_WatchServer) error {
 
 func (w *watches) close() {
 	w.feed.close()
-	w.client.Watching(-len(w.byID))
 	for _, watch := range w.byID {
+		w.client.EndWatch(&watch.name)
 		w.s.options.Budget.CloseWatch(watch.cost)
 	}
 }
@@ -236,7 +238,7 @@ func (w *watches) remove(watch *watcher) {
 	w.feed.stop(watch)
 	w.feed.dequeue(watch)
 	delete(w.byID, watch.id)
-	w.client.Watching(-1)
+	w.client.EndWatch(&watch.name)
 	w.s.options.Budget.CloseWatch(watch.cost)
 }
 
@@ -263,7 +265,7 @@ func (w *watches) logRefusal(key []byte, err error) {
 
 func (w *watches) begin(r *pb.WatchCreateRequest, revision int64) (id int64, err error) {
 	watch := &watcher{
-		id: r.WatchId, key: r.Key, end: r.RangeEnd, filters: filters(r),
+		id: r.WatchId, key: r.Key, name: unsafe.String(&r.Key[0], len(r.Key)), end: r.RangeEnd, filters: filters(r),
 		from: r.StartRevision, created: revision, next: revision + 1,
 		previous: r.PrevKv, fragments: r.Fragment, progress: r.ProgressNotify, quiet: true,
 	}
@@ -286,7 +288,7 @@ func (w *watches) begin(r *pb.WatchCreateRequest, revision int64) (id int64, err
 		w.nextID++
 	}
 	w.byID[watch.id] = watch
-	w.client.Watching(1)
+	w.client.BeginWatch(&watch.name)
 	if w.feed.source != nil {
 		if err = w.start(watch); err != nil {
 			w.remove(watch)

@@ -67,11 +67,12 @@ func showTop(ctx context.Context, con *console.Console, c *client.Client, once b
 
 func printLoads(con *console.Console, loads []client.Load) error {
 	table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "ADDRESS\tUSER\tAPI\tREQUESTS/10s\tBYTES/10s\tWATCHES")
+	fmt.Fprintln(table, "ADDRESS\tUSER\tAPI\tREQUESTS/10s\tBYTES/10s\tWATCHES\tMETHOD\tKEY\tWATCHED")
 	for _, l := range loads {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%d\n",
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%d\t%s\t%s\t%s\n",
 			console.Cell(addressOf(l.Address, l.ForwardedFor), "-"), console.Cell(l.User, "-"),
-			console.Cell(l.API, "-"), l.Requests, humanize.IBytes(l.Bytes), l.Watches)
+			console.Cell(l.API, "-"), l.Requests, humanize.IBytes(l.Bytes), l.Watches,
+			console.Cell(l.Method, "-"), console.Cell(l.Key, "-"), console.Cell(l.Watched, "-"))
 	}
 	return table.Flush()
 }

@@ -33,6 +33,8 @@ const (
 	// maxLoads bounds the clients that Top lists, and listBytes a list that one member sends.
 	maxLoads  = 1000
 	listBytes = 60 << 10
+	// minExamples is how many of a member's busiest clients always keep their examples.
+	minExamples = 10
 )
 
 // Member is the member that a Cluster works for. Any goroutine may call its methods.
@@ -136,8 +138,7 @@ func (c *Cluster) answer(ctx context.Context, q question) (a answer) {
 	case q.Warnings != nil && c.Own.List != nil:
 		a.Warnings = c.Own.page(*q.Warnings)
 	case q.Top:
-		loads := c.clients.Loads()
-		a.Loads = loads[:fitting(loads)]
+		a.Loads = fittingLoads(c.clients.Loads())
 	case c.log != nil && c.log.o.Size > 0:
 		if q.After == endOf(0) { // only the first page waits
 			c.await(ctx, q.UpTo.Entry)
@@ -145,6 +146,17 @@ func (c *Cluster) answer(ctx context.Context, q question) (a answer) {
 		a.Page = new(c.log.page(*q.Filter, q.After, q.UpTo))
 	}
 	return a
+}
+
+// fittingLoads returns what fits into one response to a peer. Quiet clients lose their examples
+// before any client is omitted.
+func fittingLoads(loads []traffic.Load) []traffic.Load {
+	for kept := len(loads) / 2; kept >= minExamples && fitting(loads) < len(loads); kept /= 2 {
+		for i := kept; i < len(loads); i++ {
+			loads[i].Examples = traffic.Examples{}
+		}
+	}
+	return loads[:fitting(loads)]
 }
 
 // fitting returns how many of the first items fit into one response to a peer.

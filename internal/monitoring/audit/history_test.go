@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"pando/internal/security/traffic"
 )
 
 const roomy = 64 << 20
@@ -128,6 +130,19 @@ func TestWhichRecordsAreAboutAKey(t *testing.T) {
 		if matches(own, false) != c.alone || matches(own, true) != c.below || matches(own^(KeyV2|KeyV3), true) {
 			t.Errorf("%+v", c)
 		}
+	}
+}
+
+func TestExamplesDisplaceNoClientFromTop(t *testing.T) {
+	g := newGroup(t, 2, Options{Size: roomy})
+	for i := range 500 {
+		c := g.members[1].cluster.clients.Client(traffic.Identity{Address: fmt.Sprint("10.0.", i)})
+		c.Requested()
+		c.Describe("GET", strings.Repeat("k", 100))
+	}
+	listed := len(g.members[1].cluster.clients.Loads()) // a few may have shared a place in the table
+	if loads, gaps := g.members[0].cluster.Top(t.Context()); len(loads) != listed || loads[minExamples-1].Key == "" || gaps != nil {
+		t.Errorf("%d of %d clients are listed, with the gaps %v", len(loads), listed, gaps)
 	}
 }
 

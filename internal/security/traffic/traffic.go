@@ -3,15 +3,17 @@
 // Both APIs look up the Client of each request in one Table. The Client counts the request for
 // `pando top`, and names the caller in the records of package audit.
 //
-// It promises that a known client costs neither an allocation, a lock nor a look at the clock, and
-// that the table takes a few megabytes at most: a new client takes the place of a quiet one. It asks
-// its owner to call Table.Run, without which "recent" means since the start.
+// It promises that a known client costs neither a lock nor a look at the clock, and allocations only
+// for one request every two seconds. The table takes a few megabytes at most: a new client takes the
+// place of a quiet one. It asks its owner to call Table.Run, without which "recent" means since the start.
 package traffic
 
 import (
 	"cmp"
 	"context"
 	"hash/maphash"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +21,7 @@ import (
 	"time"
 
 	"pando/internal/wait"
+	"pando/store"
 )
 
 // The APIs, as an Identity names them.
@@ -32,8 +35,10 @@ const (
 	sets, ways = 1024, 4
 	// Counts are compared with the oldest of the samples, which is 10 to 12 seconds old.
 	samples, samplePause = 6, 2 * time.Second
-	// maxUser and maxAddress bound what is kept of names that clients choose, in bytes.
-	maxUser, maxAddress = 256, 64
+	// These bound what is kept of names that clients choose, in bytes.
+	maxUser, maxAddress, maxMethod, maxKey = 256, 64, 32, 200
+	// namedWatches is how many of a client's open watches are known by their keys.
+	namedWatches = 4
 )
 
 // Identity tells clients apart.
@@ -63,6 +68,17 @@ type Client struct {
 	requests, bytes atomic.Uint64
 	watches         atomic.Int64
 	past            [samples]counts // guarded by the table's mutex
+
+	due     atomic.Uint64 // the number of the next request to describe
+	example atomic.Pointer[Examples]
+	watched [namedWatches]atomic.Pointer[string]
+}
+
+// Examples say what a client asks for.
+type Examples struct {
+	Method  string `json:"method,omitempty"`  // of a recent request
+	Key     string `json:"key,omitempty"`     // of that request, or its URL's path if it has no key
+	Watched string `json:"watched,omitempty"` // the key of an open watch
 }
 
 type counts struct{ requests, bytes uint64 }
@@ -70,11 +86,27 @@ type counts struct{ requests, bytes uint64 }
 // Nobody stands for the member itself, which ends leases for example.
 var Nobody = new(Client)
 
-// Requested counts a request.
-func (c *Client) Requested() {
-	if c != nil {
-		c.requests.Add(1)
+// Requested counts a request. If that is to be the example of the client's requests, it returns true,
+// and the caller calls Describe.
+func (c *Client) Requested() (describe bool) {
+	if c == nil {
+		return false
 	}
+	due := c.due.Load()
+	return c.requests.Add(1) >= due && c.due.CompareAndSwap(due, math.MaxUint64)
+}
+
+// Describe sets the example of the client's requests. It keeps none of the caller's strings.
+func (c *Client) Describe(method, key string) {
+	c.example.Store(&Examples{Method: shortened(method, maxMethod), Key: shortened(key, maxKey)})
+}
+
+// shortened returns a copy of text, which ends with dots if it was too long.
+func shortened(text string, most int) string {
+	if len(text) > most {
+		return text[:most] + "..."
+	}
+	return strings.Clone(text)
 }
 
 // Transferred counts bytes of requests and of answers.
@@ -84,11 +116,37 @@ func (c *Client) Transferred(bytes int) {
 	}
 }
 
-// Watching counts watches that begin, or with a negative number those that end.
-func (c *Client) Watching(watches int) {
-	if c != nil {
-		c.watches.Add(int64(watches))
+// BeginWatch counts a watch. key points to its v3 key or to its path in the v2 store, and stands for
+// the watch until EndWatch. Nobody may change the string.
+func (c *Client) BeginWatch(key *string) { c.changeWatches(1, nil, key) }
+
+// EndWatch takes the pointer that BeginWatch has got.
+func (c *Client) EndWatch(key *string) { c.changeWatches(-1, key, nil) }
+
+func (c *Client) changeWatches(by int64, before, after *string) {
+	if c == nil {
+		return
 	}
+	c.watches.Add(by)
+	for i := range c.watched {
+		if c.watched[i].CompareAndSwap(before, after) {
+			return
+		}
+	}
+}
+
+// watchedKey returns the key of an open watch, or "".
+func (c *Client) watchedKey() string {
+	for i := range c.watched {
+		switch key := c.watched[i].Load(); {
+		case key == nil:
+		case c.API == V2:
+			return shortened(cmp.Or(strings.TrimPrefix(*key, store.KeysPrefix), "/"), maxKey)
+		default:
+			return shortened(*key, maxKey)
+		}
+	}
+	return ""
 }
 
 // ContextKey finds the *Client in the context of a request.
@@ -185,11 +243,15 @@ type Load struct {
 	Requests uint64 `json:"requests"`
 	Bytes    uint64 `json:"bytes"`
 	Watches  int64  `json:"watches"`
+	Examples
 }
 
 func (t *Table) load(c *Client) Load {
 	before := c.past[t.oldest]
-	return Load{c.Identity, c.requests.Load() - before.requests, c.bytes.Load() - before.bytes, c.watches.Load()}
+	return Load{
+		Identity: c.Identity,
+		Requests: c.requests.Load() - before.requests, Bytes: c.bytes.Load() - before.bytes, Watches: c.watches.Load(),
+	}
 }
 
 // each calls visit for all clients. The caller holds the mutex.
@@ -213,7 +275,14 @@ func (t *Table) Run(ctx context.Context) {
 func (t *Table) sample() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.each(func(c *Client) { c.past[t.oldest] = counts{c.requests.Load(), c.bytes.Load()} })
+	newest := (t.oldest + samples - 1) % samples
+	t.each(func(c *Client) {
+		now := counts{c.requests.Load(), c.bytes.Load()}
+		c.past[t.oldest] = now
+		// At the same rate, each request is equally likely to be described. The first request after the
+		// pause would always be the same one for a client that works in bursts.
+		c.due.Store(now.requests + 1 + rand.N(max(1, now.requests-c.past[newest].requests)))
+	})
 	t.oldest = (t.oldest + 1) % samples
 }
 
@@ -222,7 +291,12 @@ func (t *Table) Loads() []Load {
 	var loads []Load
 	t.mu.Lock()
 	t.each(func(c *Client) {
-		if load := t.load(c); load.Requests > 0 || load.Bytes > 0 || load.Watches > 0 {
+		load := t.load(c)
+		if example := c.example.Load(); example != nil && load.Requests > 0 {
+			load.Examples = *example
+		}
+		load.Watched = c.watchedKey()
+		if load.Requests > 0 || load.Bytes > 0 || load.Watches > 0 {
 			loads = append(loads, load)
 		}
 	})
@@ -230,10 +304,11 @@ func (t *Table) Loads() []Load {
 	return Sum(loads)
 }
 
-// Sum adds up the loads of equal identities, and returns them with the busiest first.
+// Sum adds up the loads of equal identities, and returns them with the busiest first. The examples of a
+// sum are those of its busiest part that has any.
 func Sum(loads []Load) []Load {
 	sums, place := []Load{}, map[Identity]int{}
-	for _, load := range loads {
+	for _, load := range slices.SortedFunc(slices.Values(loads), busiestFirst) {
 		i, seen := place[load.Identity]
 		if !seen {
 			i, place[load.Identity] = len(sums), len(sums)
@@ -242,10 +317,16 @@ func Sum(loads []Load) []Load {
 		sums[i].Requests += load.Requests
 		sums[i].Bytes += load.Bytes
 		sums[i].Watches += load.Watches
+		sums[i].Watched = cmp.Or(sums[i].Watched, load.Watched)
+		if sums[i].Method == "" {
+			sums[i].Method, sums[i].Key = load.Method, load.Key
+		}
 	}
-	slices.SortFunc(sums, func(a, b Load) int {
-		return cmp.Or(cmp.Compare(b.Requests+uint64(b.Watches), a.Requests+uint64(a.Watches)), cmp.Compare(b.Bytes, a.Bytes),
-			cmp.Compare(a.Address, b.Address), cmp.Compare(a.User, b.User), cmp.Compare(a.API, b.API))
-	})
+	slices.SortFunc(sums, busiestFirst)
 	return sums
+}
+
+func busiestFirst(a, b Load) int {
+	return cmp.Or(cmp.Compare(b.Requests+uint64(b.Watches), a.Requests+uint64(a.Watches)), cmp.Compare(b.Bytes, a.Bytes),
+		cmp.Compare(a.Address, b.Address), cmp.Compare(a.User, b.User), cmp.Compare(a.API, b.API))
 }
