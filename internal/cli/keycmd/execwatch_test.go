@@ -89,41 +89,42 @@ func TestABusyKeyHoldsUpNoOtherKey(t *testing.T) {
 	w.awaitOutput(strings.Repeat("\n", 71))
 }
 
-func TestInterruptedExecWatchBeginsTheWaitingRuns(t *testing.T) {
+func TestInterruptedExecWatchKeepsTheOrderOfItsWaitingRuns(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
-	w := startExecWatch(t, s, "", `case $ETCD_WATCH_VALUE in 0) hold;; 9) touch go;; other) kill -INT $PPID;; esac; echo`)
+	w := startExecWatch(t, s, "", `case $ETCD_WATCH_VALUE in 0) hold;; other) kill -INT $PPID; exit;; esac; printf $ETCD_WATCH_VALUE`)
 	server.AwaitWatchers(t, s.Endpoint, 1)
 	for i := range 10 {
 		server.Put(t, s.Endpoint, "/w/busy", fmt.Sprint(i))
 	}
 	server.Put(t, s.Endpoint, "/w/quiet", "other")
+	server.AwaitWatchers(t, s.Endpoint, 0)
+	w.release()
 	w.Exits(t, 0)
-	w.awaitOutput(strings.Repeat("\n", 11))
+	w.awaitOutput("0123456789")
 }
 
 func TestExecWatchBesideCommandsThatHang(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	t.Run("a later change of the key runs, and SIGTERM ends it", func(t *testing.T) {
+	t.Run("a later change of the key waits, and SIGTERM ends it", func(t *testing.T) {
 		t.Parallel()
 		s := server.Start(t, server.Options{})
 		w := startExecWatch(t, s, "", `echo $ETCD_WATCH_VALUE; hold`)
 		server.AwaitWatchers(t, s.Endpoint, 1)
 		clitest.Run(t, s, "set /w/k 1", "set /w/k 2")
-		w.awaitOutput("1\n2\n")
+		w.AwaitLog(t, "held back", "an earlier change of their key")
 		w.Signal(syscall.SIGTERM)
-		w.Exits(t, bySignal, "leaves its commands running")
+		w.Exits(t, bySignal, "leaves its commands running", "before it has run the command for the latest changes")
+		w.awaitOutput("1\n")
 	})
-	t.Run("the waits for one key do not add up", func(t *testing.T) {
+	t.Run("a command in the background holds nothing back", func(t *testing.T) {
 		t.Parallel()
 		s := server.Start(t, server.Options{})
-		w := startExecWatch(t, s, "", `echo; hold`)
+		w := startExecWatch(t, s, "", `echo $ETCD_WATCH_VALUE; hold &`)
 		server.AwaitWatchers(t, s.Endpoint, 1)
-		for range 60 { // five seconds for each would exceed the test's patience
-			server.Put(t, s.Endpoint, "/w/k", "1")
-		}
-		w.awaitOutput(strings.Repeat("\n", 60))
+		clitest.Run(t, s, "set /w/k 1", "set /w/k 2")
+		w.awaitOutput("1\n2\n")
 	})
 	t.Run("a refusal ends it", func(t *testing.T) {
 		t.Parallel()
@@ -157,6 +158,21 @@ func TestExecWatchBesideCommandsThatHang(t *testing.T) {
 		w.Signal(os.Interrupt)
 		w.Exits(t, 0, "before it has run the command for the latest changes")
 	})
+}
+
+// The runs take longer in all than exec-watch waits for anything else, and later runs are faster.
+func TestExecWatchEndsOnTheLastValueOfABurst(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	w := startExecWatch(t, s, "", `sleep 0.$((80 - 3 * ETCD_WATCH_VALUE)); echo $ETCD_WATCH_VALUE`)
+	server.AwaitWatchers(t, s.Endpoint, 1)
+	var want string
+	for i := range 14 {
+		server.Put(t, s.Endpoint, "/w/k", fmt.Sprint(i))
+		want += fmt.Sprintln(i)
+	}
+	w.awaitOutput(want)
 }
 
 func TestExecWatchWaitsForAShortCommand(t *testing.T) {

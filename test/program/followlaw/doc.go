@@ -1,7 +1,7 @@
 // Package followlaw checks that the commands which follow a directory end up with its keys. It starts
-// mirror with and without --prune, watch --forever and exec-watch --serial. It then makes random changes
-// to a few names, while it pauses the commands, drops the history, and kills and restores servers. After each
-// disturbance, these statements must come true:
+// mirror with and without --prune, watch --forever, exec-watch --serial, and an exec-watch whose
+// runs are slower than the writes. It then makes random changes to a few names, while it pauses the commands,
+// drops the history, and kills and restores servers. After each disturbance, these statements must come true:
 //
 //   - A mirror has each visible key with its value, and the copy expires exactly if the key does. With
 //     --prune it has no other keys.

@@ -106,9 +106,18 @@ func (h *history) watch() *follower {
 	return f
 }
 
-func (h *history) execWatch() *follower {
-	f := h.launch("exec-watch", "--endpoints", strings.Join(h.source.endpoints, ","), "exec-watch", "--serial", "-r", dir,
-		"--", "sh", "-c", `printf '%s\0' "$ETCD_WATCH_ACTION" "$ETCD_WATCH_KEY" "$ETCD_WATCH_VALUE"`)
+// slowly delays a run by 0 to 90 ms, which is longer than a write takes. The value "slow" takes longer
+// than exec-watch waits without a warning.
+const slowly = `sleep 0.0$((ETCD_WATCH_MODIFIED_INDEX * 7 % 10)); [ "$ETCD_WATCH_VALUE" != slow ] || sleep 5.5; `
+
+func (h *history) execWatch(serial bool) *follower {
+	script := `printf '%s\0' "$ETCD_WATCH_ACTION" "$ETCD_WATCH_KEY" "$ETCD_WATCH_VALUE"`
+	if !serial {
+		script = slowly + script
+	}
+	flag := fmt.Sprint("--serial=", serial)
+	f := h.launch("exec-watch "+flag, "--endpoints", strings.Join(h.source.endpoints, ","), "exec-watch", flag, "-r", dir,
+		"--", "sh", "-c", script)
 	f.agrees = func(want keys) error {
 		got := keys{}
 		for run := range slices.Chunk(strings.Split(f.output(), "\x00"), 3) {
@@ -119,6 +128,21 @@ func (h *history) execWatch() *follower {
 		return difference(got.visible(h.v3), withoutExpiry(want))
 	}
 	return f
+}
+
+// overtakeSlowRun changes a key while the command for its earlier value still runs.
+func (h *history) overtakeSlowRun() {
+	for _, value := range []string{"slow", "later"} {
+		must.Succeed(h, h.source.put(h.v3, dir+"/overtaken", value))
+	}
+}
+
+// awaitSlowRun returns when the slow run has ended, and all commands agree with the source.
+func (h *history) awaitSlowRun(slow *follower) {
+	server.Until(h, "the slow run has ended", func() bool {
+		return strings.Contains(slow.output(), "\x00slow\x00")
+	})
+	server.Eventually(h, "the commands agree with the source after a slow run", h.check)
 }
 
 // replay applies an event. In v2, a removed directory takes its keys along.

@@ -86,7 +86,8 @@ func begin(t *testing.T, s setting, random *rand.Rand) *history {
 		must.Succeed(t, h.source.v2.Share(t.Context(), dir, ""))
 	}
 	must.Succeed(t, h.source.put(s.v3, dir+"/first", ""))
-	h.followers = []*follower{h.mirror(true), h.mirror(false), h.watch(), h.execWatch()}
+	slow := h.execWatch(false)
+	h.followers = []*follower{h.mirror(true), h.mirror(false), h.watch(), h.execWatch(true), slow}
 	server.Eventually(t, "all commands follow", func() error {
 		for _, f := range h.followers {
 			if f.output() == "" { // a watch does not say when it begins
@@ -95,7 +96,9 @@ func begin(t *testing.T, s setting, random *rand.Rand) *history {
 		}
 		return nil
 	})
+	h.overtakeSlowRun()
 	h.checkOrder()
+	h.awaitSlowRun(slow)
 	h.source.register(s.v3 != (s.shared && random.IntN(2) == 0), dir+"/alive")
 	return h
 }
