@@ -8,10 +8,12 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"pando/client"
+	"pando/test/harness/clitest"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	"pando/test/harness/seeds"
@@ -193,6 +195,47 @@ func TestFollowRepeatsNothing(t *testing.T) {
 	want := []string{"delete /a/gone ", "set /a/changed 2", "set /a/new 1", "set /a/zz 1"}
 	if fmt.Sprint(told) != fmt.Sprint(want) {
 		t.Errorf("told %q, want %q", told, want)
+	}
+}
+
+func TestFollowBeginsWithThePresentKeys(t *testing.T) {
+	t.Parallel()
+	s, again := clitest.Restartable(t)
+	c := clitest.ClientOf(t, s)
+	var following sync.WaitGroup
+	t.Cleanup(following.Wait)
+	follow := func(trouble func(error)) (*replica, *atomic.Int32) {
+		copied, listed := &replica{values: map[string]string{}}, new(atomic.Int32)
+		o := client.FollowOptions{
+			Recursive: true, Known: new(client.Response), Trouble: trouble, Listed: func() { listed.Add(1) },
+			Skipped: func(why string) { t.Error(why) },
+		}
+		following.Go(func() {
+			if err := c.Follow(t.Context(), "/a", o, copied.tell); t.Context().Err() == nil {
+				t.Errorf("Follow ended: %v", err)
+			}
+		})
+		return copied, listed
+	}
+	onMissing, listedMissing := follow(nil)
+	awaitFollower(t, s)
+	server.Put(t, s.Endpoint, "/a/d/old", "1")
+	s.Kill()
+	var away atomic.Bool
+	onOutage, listedOutage := follow(func(error) { away.Store(true) })
+	server.Until(t, "the second follower misses the cluster", away.Load)
+	s = again()
+	server.AwaitWatchers(t, s.Endpoint, 2)
+	server.Put(t, s.Endpoint, "/a/new", "2")
+	for _, copied := range []*replica{onMissing, onOutage} {
+		server.Until(t, "the copy has both keys", func() bool {
+			copied.Lock()
+			defer copied.Unlock()
+			return maps.Equal(copied.values, map[string]string{"/a/d/old": "1", "/a/new": "2"})
+		})
+	}
+	if listedMissing.Load() != 1 || listedOutage.Load() != 1 {
+		t.Errorf("Listed was called %d and %d times", listedMissing.Load(), listedOutage.Load())
 	}
 }
 
