@@ -29,7 +29,7 @@ groups:
         expr: increase(etcd_server_leader_changes_seen_total{job="pando"}[15m]) > 4
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has seen {{ $value }} elections in 15 minutes: look at the network, the disks and the load."
+          summary: '{{ $labels.instance }} has seen {{ $value | printf "%.0f" }} elections in 15 minutes: look at the network, the disks and the load.'
           description: "This is normal while you restart the members. Otherwise see docs/reference/troubleshooting.md#the-leader-keeps-changing."
       - alert: PandoQuorumDependsOnSite
         expr: max by (job) (pando_quorum_depends_on_site{job="pando"}) == 1
@@ -113,14 +113,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Syncs of the log on {{ $labels.instance }} take {{ $value }} s: every write waits for them."
+          summary: "Syncs of the log on {{ $labels.instance }} take {{ $value | humanizeDuration }}: every write waits for them."
           description: "See docs/reference/troubleshooting.md#the-disk-is-slow."
       - alert: PandoProposalsPending
         expr: etcd_server_pending_proposal_total{job="pando"} > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} writes wait on {{ $labels.instance }}."
+          summary: "{{ $value | humanize }} writes wait on {{ $labels.instance }}."
           description: "Writes arrive faster than the cluster completes them. `pando top` shows the busiest client. If the load is normal, see docs/reference/troubleshooting.md#the-disk-is-slow."
       - alert: PandoProposalsFail
         expr: rate(etcd_server_proposal_failed_total{job="pando"}[5m]) > 0
@@ -155,7 +155,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The event history on {{ $labels.instance }} reaches back {{ $value }} s: clients that are away longer read everything again. Raise --event-history."
+          summary: "The event history on {{ $labels.instance }} reaches back {{ $value | humanizeDuration }}: clients that are away longer read everything again. Raise --event-history."
           description: "Those clients get error code 401. If the values are large, raise --event-history-bytes too. See docs/reference/limits.md#limits-with-a-flag."
       - alert: PandoFileDescriptors
         expr: process_open_fds{job="pando"} / process_max_fds{job="pando"} > 0.8

@@ -19,6 +19,9 @@ func TestEachAlertSaysWhatToDo(t *testing.T) {
 		if !strings.Contains(alert, "description: ") {
 			t.Errorf("%s has no description", name)
 		}
+		if strings.Contains(alert, "$value }}") {
+			t.Errorf("%s prints its value without rounding it", name)
+		}
 		for _, place := range pageOfAlert.FindAllStringSubmatch(alert, -1) {
 			headings := anchors(readPage(t, place[1]))
 			if place[2] != "" && !headings[place[2]] {
