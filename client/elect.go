@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"pando/internal/network/endpoint"
@@ -13,23 +15,34 @@ import (
 //
 // If the response to the creation is lost, nobody leads until the key expires. The caller cannot adopt
 // the key, because a rival may have created it with the same value.
+//
+// Elect waits through any outage. If the deadline of ctx passes before the caller has seen a rival,
+// the error is also an *UnavailableError.
 func (c *Client) Elect(ctx context.Context, key, value string, ttl time.Duration) (*Lock, error) {
-	key = endpoint.KeyName(key)
-	k := lockKey{name: key, value: value, ttl: lockTTL(ttl)}
-	for {
+	k := lockKey{name: endpoint.KeyName(key), value: value, ttl: lockTTL(ttl)}
+	for sawRival := false; ; {
 		l, err := c.lead(ctx, k)
 		if err == nil {
 			return l, nil
 		}
-		if !IsCode(err, CodeNodeExists) {
-			if err := pauseAfter(ctx, err); err != nil {
-				return nil, err
-			}
+		if IsCode(err, CodeNodeExists) {
+			sawRival = true
+		} else if err := pauseAfter(ctx, err); err != nil {
+			return nil, explainTimeout(ctx, err, sawRival)
 		}
-		if err := c.awaitVacancy(ctx, key, k.ttl); err != nil {
-			return nil, err
+		if err := c.awaitVacancy(ctx, k.name, k.ttl); err != nil {
+			return nil, explainTimeout(ctx, err, sawRival)
 		}
 	}
+}
+
+// explainTimeout blames the cluster if the deadline of ctx has ended a wait in which no rival was seen.
+func explainTimeout(ctx context.Context, err error, sawRival bool) error {
+	timedOut := ctx.Err() == context.DeadlineExceeded && errors.Is(err, context.Cause(ctx))
+	if !timedOut || sawRival {
+		return err
+	}
+	return &UnavailableError{Failures: []error{fmt.Errorf("no member has said whether the lock is free: %w", err)}}
 }
 
 // lead tries once to create the leader's key.

@@ -1,0 +1,44 @@
+package keycmd_test
+
+import (
+	"sync"
+	"testing"
+
+	"pando/test/harness/clitest"
+	"pando/test/harness/cluster"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
+)
+
+func TestAJobThatNeverRanForLackOfAQuorum(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	for name, fail := range map[string]func(*cluster.Member){"killed": (*cluster.Member).Kill, "frozen": (*cluster.Member).Pause} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := cluster.Start(t, cluster.Options{Size: 3})
+			for _, m := range c.Members()[1:] {
+				fail(m)
+			}
+			var commands sync.WaitGroup
+			for _, line := range []string{"lock --ttl 3 report", "lock --ttl 3 -n 2 report", "lock --timeout 1 report", "elect --timeout 2 /leader me"} {
+				commands.Go(func() {
+					out, status := server.TryPando(t, clitest.At(c.Members()[0].Endpoint, line+" -- true")...)
+					if status != 125 {
+						t.Errorf("%s has the status %d:\n%s", line, status, out)
+					}
+				})
+			}
+			commands.Wait()
+		})
+	}
+}
+
+func TestARefusedLockIsNoOutage(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Args: []string{"--bcrypt-cost=4"}})
+	clitest.Run(t, s, "user add root:pw", "auth enable", "-u root:pw role remove guest")
+	for _, line := range []string{"lock report", "elect /leader me"} {
+		clitest.Says(t, 4, clitest.At(s.Endpoint, line+" -- true"), "110")
+	}
+}
