@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,10 +63,9 @@ func Miss(command *server.Server, meanwhile func()) {
 func Says(t *testing.T, status int, args []string, texts ...string) {
 	t.Helper()
 	out, got := server.TryPando(t, args...)
-	for _, text := range texts {
-		if got != status || !strings.Contains(out, text) {
-			t.Fatalf("pando %s: status %d\n%swant status %d and %q", args, got, out, status, text)
-		}
+	missing := func(text string) bool { return !strings.Contains(out, text) }
+	if got != status || slices.ContainsFunc(texts, missing) {
+		t.Fatalf("pando %s: status %d\n%swant status %d and %q", args, got, out, status, texts)
 	}
 }
 
