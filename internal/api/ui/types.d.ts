@@ -44,8 +44,8 @@ interface Contents { nodes: Brief[]; next: string }
 /** How many keys a directory has below it. */
 interface Counted { keys: number; revision?: number; lacksHidden?: boolean }
 
-/** What the page has removed, and at which index. Only a directory has keys. */
-interface Removal { name: string; index: number; keys?: number }
+/** What the page has removed, and at which index. Only a directory has keys. No undo brings back what expires. */
+interface Removal { name: string; index: number; keys?: number; expires?: boolean }
 
 /** A directory as far as it was loaded, from index on. A fixed one lists the roots, not what the server has. */
 interface Dir { nodes: Entry[]; next: string; open: boolean; fixed?: boolean; index?: number }
@@ -100,7 +100,7 @@ interface Role { name: string; read: Grant[]; write: Grant[]; guest?: boolean }
 interface Root { key: string; kind: 'dir' | 'stem' | 'key' }
 
 /** A user's credentials: token for the v3 API, and basic for all other routes. */
-interface Login { name: string; basic: string; token: string; paths?: string }
+interface Login { name: string; basic: string; token: string }
 
 /** Who uses an API, and which requests are worth sending. */
 interface Session {
@@ -112,10 +112,8 @@ interface Session {
   roots: Root[];
   note: string; // says what the tree lacks
   restricted: boolean; // this API has passwords, and the user is not its root
-  readOnly: boolean; // no role lets the user write a key
   manages: boolean; // the user may be allowed the history, the warnings and the list of shares
   barred: boolean; // the user may read all but the shared directories, whose names are secret
-  typed: boolean; // the member does not tell rights, so the user types the roots
 }
 
 /** How an API tells of users and roles; page/access/v2.js describes the functions. */
@@ -143,6 +141,7 @@ interface Api {
   count(dir: string): Promise<Counted>;
   watch(options: {
     tree: Pick<Tree, 'index' | 'roots'>; hiddenKey?: string; signal: AbortSignal; begun(cluster: string, index: number): void;
+    asksProgress?: boolean; // v3 only
   }): AsyncGenerator<Told>;
   write(key: string, value: string | Uint8Array<ArrayBuffer>, conditions: Conditions, ttl: TTL, signal: Wanted): Promise<KeyNode>;
   setTTL(node: Decoded, ttl: string, signal: Wanted): Promise<KeyNode>;
@@ -180,9 +179,9 @@ interface Bulk {
 
 /**
  * What an undo is about. key has one character for each byte. In v2 it is a key or a directory; in
- * v3 a key, or with prefix all keys that begin with it. The undo of a rename also covers the key renamedTo.
+ * v3 a key, or with prefix all keys that begin with it. also has the other keys of a transaction.
  */
-interface Scope { key: string; prefix?: boolean; renamedTo?: string }
+interface Scope { key: string; prefix?: boolean; also?: Scope[] }
 
 /** Keys at one index or revision. expires reports whether a key has a TTL or a lease. */
 interface Snapshot {
@@ -207,7 +206,8 @@ interface Fate { step: Step; fate: 'done' | 'stale' | 'refused' | 'kept'; refusa
 interface Undo {
   read(scope: Scope, index: number, signal: AbortSignal): Promise<{ then: Snapshot; now: Snapshot }>;
   keyAt(key: string, index: number, signal: AbortSignal): Promise<KeyNode | null>;
-  removedWith(key: string, index: number, signal: AbortSignal): Promise<string[]>;
+  changedAt(scope: Scope, index: number, signal: AbortSignal): Promise<string[]>;
+  emptiedBy?(api: Api, steps: Step[], index: number, signal: AbortSignal): Promise<Step[]>; // v2 only
   exists(scope: Scope, index: number, signal: AbortSignal): Promise<boolean>;
   write(steps: Step[], signal: Wanted): AsyncGenerator<Fate[]>;
 }

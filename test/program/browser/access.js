@@ -2,7 +2,7 @@
 // passwords, and a directory is shared.
 const assert = require('node:assert/strict');
 const { adminOfV2, adminOfV3, asRoot } = require('./admin.js');
-const { ask3, journey, leave, scene } = require('./page.js');
+const { ask3, journey, leave, scene, until } = require('./page.js');
 const { userOf } = require('./past.js');
 
 /**
@@ -68,8 +68,7 @@ async function findsKeys(user, { key, beyond, fresh, ...tops }) {
     await showsValue(user, key);
   }
   await entry(user, key).click();
-  await user.value.click();
-  if (api === 'v2') await sees('Your roles do not let you change this key.');
+  await sees('Your roles do not let you change this key.');
   await followsKey(user, key);
   if (!beyond) return;
   await admin.put(beyond);
@@ -204,7 +203,7 @@ async function manyDirectories(user) {
   await admin.grant('many', '/other/*');
   for (const key of [dirs.at(-1) + 'k', '/other/y']) {
     await admin.put(key);
-    await find(key);
+    await until(entry(user, key), () => find(key)); // the page learns of a new right within seconds
     await showsValue(user, key);
     await followsKey(user, key);
   }
@@ -288,23 +287,11 @@ async function nameThatIsNotText(user) {
   await user.hasTop(['/svc/web', '/svc/web\\xe9']);
 }
 
-// During an upgrade, a load balancer may pass the page's question to a member that lacks the route.
-/** @param {User} user */
-async function olderMember(user) {
-  await user.page.route('**/v2/auth/self', (route) => route.fulfill({ status: 404, body: '404 page not found\n' }));
-  await arrive(user);
-  await user.dialog.getByLabel('Only these directories').fill('/app/*');
-  await user.signIn('app', 'p');
-  await user.hasTop(['/app']);
-  await view(user, 'Access');
-  await user.sees('they need /v2/auth/self');
-}
-
 journey({}, async (page, url, api) => {
   assert.ok(api === 'v2' || api === 'v3');
   /** @type {User} */
   const user = { ...userOf(page, url), api, admin: api === 'v2' ? adminOfV2(url) : await adminOfV3(url), refused: [] };
   page.on('response', (r) => [400, 401, 403].includes(r.status()) && user.refused.push(`${r.url()} ${r.request().postData()}`));
   const parts = [eachRole, leavesNoRefusal, losesADirectory, oddRoles, seesRoles, manyDirectories, wrongPassword];
-  for (const part of api === 'v2' ? [...parts, nameThatIsNotText, guest, olderMember] : [...parts, visitor]) await part(user);
+  for (const part of api === 'v2' ? [...parts, nameThatIsNotText, guest] : [...parts, visitor]) await part(user);
 });

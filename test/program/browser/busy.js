@@ -1,5 +1,5 @@
-// A key opens although changes overtake each of its reads, and a quiet page reads no keys. The
-// argument is the API.
+// A key opens although changes overtake each of its reads, and a quiet page reads keys only to see
+// the refreshes of v2. The argument is the API.
 const assert = require('node:assert/strict');
 const { hold, journey, leave, put, put3, until } = require('./page.js');
 const { userOf } = require('./past.js');
@@ -39,7 +39,7 @@ journey({}, async (page, url, api) => {
   await change();
   await page.waitForFunction((text) => document.querySelector('textarea')?.value === text, `${count}`);
 
-  for (const [place, shown] of /** @type {const} */ ([[key, value], [dir, listed(`k ${count}`)]])) {
+  for (const [place, shown, pause] of /** @type {const} */ ([[key, value, 2000], [dir, listed(`k ${count}`), 30000]])) {
     await leave(page, url);
     // A view that opens before the tree reads once more, which is no poll.
     await hold(page, /(?<!v3)\/views\.js/, () => go(place), () => page.getByRole('treeitem').first().waitFor());
@@ -48,6 +48,7 @@ journey({}, async (page, url, api) => {
     let asked = 0;
     page.on('request', (request) => { asked += Number(reads.test(request.url())); });
     await Promise.all([page.waitForResponse(/holder\.txt/), pass(page, 20)]);
-    assert.equal(asked, 0);
+    const allowed = api === 'v3' ? 0 : await page.evaluate(() => performance.now()) / pause;
+    assert.ok(asked <= allowed, `${place} was read ${asked} times`);
   }
 });

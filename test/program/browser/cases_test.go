@@ -71,7 +71,7 @@ func TestKeysWithAHeartbeat(t *testing.T) {
 
 func TestPromisesAreKept(t *testing.T) {
 	inEachAPI(t, func(t *testing.T, api string) {
-		s, _ := start(t)
+		s, _ := start(t, "--max-txn-ops=200")
 		walk(t, "promises.js", s.Endpoint, api)
 		expectNoWarning(t, s, "outdated and cleared")
 	})

@@ -29,9 +29,8 @@ journey({ colorScheme: 'dark', viewport: { width: 1100, height: 1100 } }, async 
   await page.route('**/cluster.json', async (route) => {
     const response = await route.fetch();
     const json = await response.json();
-    await route.fulfill({ response, json: { ...json, offsite, problems: undefined } }); // 1.4 lists no problems
+    await route.fulfill({ response, json: { ...json, offsite } });
   });
-  await page.getByRole('alert').getByText('This member is older than the page').waitFor();
   await page.locator('p:not(:has(.bad))', { hasText: 'Last offsite backup: 7 s ago' }).waitFor();
   offsite = { ageSeconds: 3600, late: true };
   await page.locator('p:has(.bad)', { hasText: 'Last offsite backup: 1 h ago' }).waitFor();

@@ -14,7 +14,7 @@ const { journey, leave } = require('./page.js');
 async function undo({ page, v3, dialog, click, unfold, confirm }, { Dir, Before }) {
   await unfold();
   await click(`Undo ${v3 ? 'revision' : 'index'} ${Before}:`);
-  await dialog.waitFor();
+  await dialog.getByText(/Nothing would change|\d to /).waitFor();
   for (const choice of await dialog.getByLabel(v3 ? Dir + '/*' : Dir, { exact: true }).all()) await choice.check();
   const outcome = /changes? (was|were) made/;
   await confirm(outcome);

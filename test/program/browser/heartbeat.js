@@ -33,6 +33,52 @@ async function showsTheRenewedTime(actor) {
 }
 
 /** @param {Actor} actor */
+async function aRefreshAddsATTL({ url, dialog, show, shows, click, sees }) {
+  await put(url, '/svc/permanent', { value: 'up' });
+  await show('/svc/permanent');
+  await shows('up');
+  await sees(/^live$/);
+  await renew(url, '/svc/permanent');
+  await sees('expires in 2 h');
+  await click('Remove');
+  await dialog.locator('.primary').press('Enter');
+  await sees('Removed /svc/permanent');
+}
+
+/** @param {Actor} actor */
+async function renewalsDuringAConflict(actor) {
+  const { url, dialog, value, click, sees } = actor;
+  await register(actor, '/svc/contested');
+  await value.fill('mine');
+  await put(url, '/svc/contested', { value: 'theirs', ttl: '3000' });
+  await sees('Somebody else has changed this key.');
+  await renew(url, '/svc/contested');
+  await sees('expires in 2 h');
+  await click('Set TTL');
+  assert.ok(Number(await dialog.getByLabel('Expires after').inputValue()) > 8000);
+  await click(/^Set$/);
+  await sees('The TTL was changed.');
+  assert.deepEqual([await value.inputValue(), (await get(url, '/svc/contested')).value], ['mine', 'theirs']);
+}
+
+/** @param {Actor} actor */
+const buttonsOfTheBanner = ({ page }) => page.getByRole('group', { name: 'Removal' }).getByRole('button').allTextContents();
+
+/** @param {Actor} actor */
+async function removeADirectoryWithATTL(actor) {
+  const { page, url, dialog, show, click, sees } = actor;
+  await put(url, '/brief', { dir: 'true', ttl: '9000' });
+  await show('/brief');
+  await sees('This directory expires');
+  await Promise.all([page.waitForResponse(/v2\/past\/keys\/brief/).then((r) => r.finished()), click('Remove')]);
+  await sees('This removes');
+  await dialog.getByLabel('Number of keys').fill('0');
+  await page.keyboard.press('Enter');
+  await sees('Removed /brief');
+  assert.deepEqual(await buttonsOfTheBanner(actor), ['Close']);
+}
+
+/** @param {Actor} actor */
 async function remove(actor) {
   const { url, dialog, click, sees } = actor;
   await register(actor, '/svc/removed');
@@ -40,6 +86,7 @@ async function remove(actor) {
   await overtake(actor, () => dialog.locator('.primary').press('Enter'), () => renew(url, '/svc/removed'));
   await sees('Removed /svc/removed');
   assert.equal(await get(url, '/svc/removed'), undefined);
+  assert.deepEqual(await buttonsOfTheBanner(actor), ['Close']);
 }
 
 /** @param {Actor} actor */
@@ -50,6 +97,8 @@ async function anotherValueIsNoRenewal(actor) {
   await overtake(actor, () => dialog.locator('.primary').press('Enter'), () => put(url, '/svc/taken', { value: 'other', ttl: '3000' }));
   await sees('Not removed: somebody has changed it meanwhile.');
   assert.equal((await get(url, '/svc/taken')).value, 'other');
+  await dialog.locator('.primary').press('Enter');
+  await sees('Removed /svc/taken');
 }
 
 /** @param {Actor} actor */
@@ -88,4 +137,5 @@ async function importOverIt({ url, show, preview, click, sees }) {
   assert.equal((await get(url, '/imported/web')).value, 'new');
 }
 
-runCases([showsTheRenewedTime, remove, anotherValueIsNoRenewal, saveRenameAndSetTTL, importOverIt]);
+runCases([showsTheRenewedTime, aRefreshAddsATTL, renewalsDuringAConflict, removeADirectoryWithATTL, remove, anotherValueIsNoRenewal,
+  saveRenameAndSetTTL, importOverIt]);

@@ -36,7 +36,7 @@ function userOf(page, url) {
     [...document.querySelectorAll('[aria-level="1"]')].map((row) => row.getAttribute('title')).join() === wanted), paths.join());
   // unfold opens the history.
   async function unfold() {
-    await page.locator('.detail > .buttons').waitFor();
+    await page.locator('.detail > .buttons').or(page.getByText('There is no such key')).first().waitFor();
     await page.locator('summary', { hasText: 'History' }).press('Enter');
   }
   /** @param {string} hash */

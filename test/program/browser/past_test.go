@@ -61,6 +61,30 @@ func TestWhoDidIt(t *testing.T) {
 	walk(t, "whodid.js", leader.Endpoint, eve, silent.Name)
 }
 
+func TestRefusalsHideNoChange(t *testing.T) {
+	t.Parallel()
+	s, c := start(t, "--bcrypt-cost=4")
+	put(t, c, "/app/x", "value", "old")
+	enablePasswords(t, s.Endpoint)
+	askAs(t, "root", "r", "PUT", s.Endpoint+"/v2/keys/app/x?value=new", http.StatusOK)
+	for range 150 {
+		if status, _, err := server.Fetch(http.DefaultClient, "GET", s.Endpoint+"/v2/keys/app/x", ""); status != http.StatusUnauthorized {
+			t.Fatalf("a GET without rights: %d, %v", status, err)
+		}
+	}
+	walk(t, "refusals.js", s.Endpoint)
+}
+
+func TestUndoOfATransaction(t *testing.T) {
+	inEachAPI(t, func(t *testing.T, api string) {
+		onlyV2InCI(t, api)
+		c := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--bcrypt-cost=4"}})
+		follower := c.Without(c.AwaitLeader())[0]
+		enablePasswords(t, follower.Endpoint)
+		walk(t, "transactions.js", follower.Endpoint, api)
+	})
+}
+
 // BenchmarkUndo compares the page's undo of 5,000 keys with that of the command line.
 func BenchmarkUndo(b *testing.B) {
 	s, c := start(b)

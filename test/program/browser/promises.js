@@ -1,7 +1,7 @@
 // What the page proposes works, and does what the page says. The server has just started.
 const assert = require('node:assert/strict');
 const { runCases } = require('./cases.js');
-const { get, put } = require('./page.js');
+const { ask3, get, put } = require('./page.js');
 
 /** @typedef {import('./cases.js').Actor} Actor */
 
@@ -27,26 +27,6 @@ async function proposedTime({ page, dialog, other, show, unfold, click }) {
 }
 
 /** @param {Actor} actor */
-async function undoOfARename(actor) {
-  const { page, other, show, unfold, undo, previews, confirm, sees } = actor;
-  for (const [from, to] of [['/s/k', '/s/k2'], ['/here/k', '/far/away/k']]) {
-    await other.write(from, 'kept');
-    await show(from);
-    await actor.shows('kept');
-    await askToRename(actor, to);
-    await page.waitForURL((url) => url.hash.endsWith(to));
-    await other.write('/s/later', from);
-    await page.reload();
-    await unfold();
-    await undo('kept');
-    await sees(`That change was a rename of ${from}.`);
-    await previews('1 to remove', [`- ${to}  “kept”`, `+ ${from}  “kept”`]);
-    await confirm('2 changes were made.');
-    assert.deepEqual([await other.read(from), await other.read(to), await other.read('/s/later')], ['kept', undefined, from]);
-  }
-}
-
-/** @param {Actor} actor */
 async function twoRequestsAreNoRename({ other, show, unfold, undo, previews }) {
   await other.write('/two/a', 'same');
   await other.remove('/two/a');
@@ -57,17 +37,33 @@ async function twoRequestsAreNoRename({ other, show, unfold, undo, previews }) {
   await previews('1 to remove', ['- /two/b  “same”']);
 }
 
-// A rename has two writes. The page does not search the whole tree for the old name of any other key.
+// The page reads up to 128 keys one by one. For a larger transaction, it offers their directory.
 /** @param {Actor} actor */
-async function aLongTransactionIsNoRename({ page, other, open, undo, previews }) {
-  await other.fill('/many', 100);
-  for (const key of ['/many/k0001', '/many/k0099']) {
-    await open(key);
-    await undo('x');
-    await previews('1 to remove', [`- ${key}  “x”`]);
-    const asked = await page.evaluate(() => performance.getEntriesByType('resource').map(({ name }) => name));
-    assert.deepEqual(asked.filter((url) => url.includes('/v2/past/keys/?')), []);
-  }
+async function aLongTransaction({ url, v3, other, show, unfold, undo, sees, confirm }) {
+  const keys = Array.from({ length: 129 }, (_, i) => `/many/${i % 2}/${i}`);
+  await other.write('/many/earlier', 'x');
+  const ops = keys.map((key) => ({ method: 'PUT', key, value: 'x' }));
+  if (v3) await ask3(url, 'kv/txn', { success: keys.map((key) => ({ request_put: { key: btoa(key), value: btoa('x') } })) });
+  else assert.ok((await fetch(url + '/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) })).ok);
+  await show(keys[7]);
+  await unfold();
+  await undo('x');
+  await sees(v3 ? 'Put /many/* back' : 'Put /many back');
+  await confirm('changes were made.');
+  assert.equal(await other.count('/many'), 1);
+}
+
+/** @param {Actor} actor */
+async function aTTLWithAnExponent({ dialog, show, click, sees }) {
+  await show('/exponent');
+  await click('Create it');
+  await dialog.getByLabel('Expires after').fill('1e3');
+  await click(/^Create$/);
+  await sees(/expires in 1\d min/);
+  await click('Set TTL');
+  await dialog.getByLabel('Expires after').fill('9000.0');
+  await click(/^Set$/);
+  await sees('expires in 2 h');
 }
 
 /** @param {Actor} actor */
@@ -135,7 +131,8 @@ async function manualWithoutItsSlash({ page, url }) {
   await page.locator('article a[href="security.md"]').first().click();
   await page.waitForURL(url + '/ui/manual/security.md');
   assert.equal(await page.locator('article a[href^="../"]').count(), 0);
+  assert.equal((await page.request.get(url + '/ui/manual/images/ui.png')).headers()['content-type'], 'image/png');
 }
 
-runCases([proposedTime, undoOfARename, twoRequestsAreNoRename, lineEndsOfAnEarlierValue],
-  [aLongTransactionIsNoRename, renameAndTheTTLOfADirectory, hiddenNames, copyOfAnEmptyDirectory, manualWithoutItsSlash]);
+runCases([proposedTime, twoRequestsAreNoRename, aLongTransaction, aTTLWithAnExponent, lineEndsOfAnEarlierValue],
+  [renameAndTheTTLOfADirectory, hiddenNames, copyOfAnEmptyDirectory, manualWithoutItsSlash]);

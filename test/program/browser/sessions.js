@@ -3,6 +3,7 @@
 const assert = require('node:assert/strict');
 const { adminOfV2, adminOfV3 } = require('./admin.js');
 const { runCases } = require('./cases.js');
+const { hold } = require('./page.js');
 
 /** @typedef {import('./cases.js').Actor} Actor */
 
@@ -93,8 +94,8 @@ async function passwordOfTheOtherAPI(actor) {
 }
 
 /** @param {Actor} actor */
-async function firstRightArrives(actor) {
-  const { page, v3, go, signIn, sees, inTree } = actor;
+async function rightsArrive(actor) {
+  const { page, v3, go, signIn, sees, inTree, listed, hasTop } = actor;
   const admin = await adminOf(actor);
   await admin.addRole('late', []);
   await admin.addUser('late', ['late']);
@@ -104,24 +105,52 @@ async function firstRightArrives(actor) {
   await admin.grant('late', '/app/*');
   await inTree('x').waitFor();
   assert.equal(await page.getByText('has no role').count(), 0);
+  await admin.grant('late', '/team2/*');
+  await hasTop(v3 ? ['/app/', '/team2/'] : ['/app', '/team2']);
+  await listed(/team2/).waitFor();
+}
+
+/** @param {Actor} actor */
+async function readerIsOfferedNoChange(actor) {
+  const { page, v3, rows, show, sees, unfold } = actor;
+  const admin = await adminOf(actor);
+  await admin.addRole('reader', ['/app/*'], ['/app/y']);
+  await admin.addUser('reader', ['reader']);
+  await enter(actor, 'reader');
+  await unfold();
+  await rows.first().waitFor();
+  assert.deepEqual(await page.locator('.detail').getByRole('button').allTextContents(), ['Download', 'Refresh']);
+  await show('/forbidden');
+  await sees('reader may not read that.');
+  await sees(v3 ? 'permission denied' : 'Your roles do not allow that.');
+}
+
+/** @param {Actor} actor */
+async function clusterNeedsNoSignIn(actor) {
+  const { page, dialog, go, sees } = actor;
+  await go('cluster');
+  await page.getByText('Sign in to see the keys.').waitFor({ state: 'attached' });
+  await sees('Only root may see the warnings.');
+  assert.equal(await dialog.count(), 0);
+  await page.getByRole('link', { name: 'Keys', exact: true }).click();
+  await sees(whoAreYou);
 }
 
 /** @param {Actor} actor */
 async function rightsEndDuringAnEdit(actor) {
-  const { value, click, sees, signIn } = actor;
+  const { page, value, click, sees, signIn } = actor;
   const admin = await adminOf(actor);
   await admin.addRole('editor', ['/app/*'], ['/app/*']);
   await admin.addUser('editor', ['editor']);
   await enter(actor, 'editor');
   await value.fill('mine');
-  await admin.setPassword('editor', 'new');
-  await click('Save');
+  await hold(page, /prevIndex=|kv\/txn/, () => click('Save'), () => admin.setPassword('editor', 'new'));
   await sees(actor.v3 ? 'Your session has ended.' : 'The server does not know you any more.');
   await signIn('editor', 'new');
   await actor.shows('mine');
   await admin.removeRole('editor');
   await value.press('Control+s');
-  await sees(/your roles do not let you change this key/i); // the editor may have found that out by itself
+  await sees(/your roles do not let you change this key/i); // the page may have found that out by itself
 }
 
 /** @param {Actor} actor */
@@ -149,4 +178,4 @@ async function signInWhileTheMemberIsDown({ page, dialog, control, show }) {
 }
 
 runCases([signOutFromTheOtherAPI, emptyNameEndsBothSessions, searchEndsWithTheSession, passwordOfTheOtherAPI,
-  firstRightArrives, rightsEndDuringAnEdit, writerCreatesAKey, signInWhileTheMemberIsDown]);
+  rightsArrive, readerIsOfferedNoChange, clusterNeedsNoSignIn, rightsEndDuringAnEdit, writerCreatesAKey, signInWhileTheMemberIsDown]);

@@ -14,7 +14,7 @@ const adminOf = ({ url, v3 }) => (v3 ? adminOfV3(url) : adminOfV2(url));
 /** @param {Actor} actor */
 async function addAnn(actor) {
   const admin = await adminOf(actor);
-  await admin.addRole('ann', ['/app/*', '/cfg/*'], ['/app/*']);
+  await admin.addRole('ann', ['/app/*', '/cfg/*', '/cfg2/*'], ['/app/*']);
   await admin.addUser('ann', ['ann']);
 }
 
@@ -72,11 +72,15 @@ async function undoInTheHistory({ dialog, show, click, shows, signIn, listed, un
 }
 
 /** @param {Actor} actor */
-async function previewNamesRights({ show, sees, signIn, preview }) {
+async function previewNamesRights({ page, dialog, show, click, sees, signIn }) {
   await show('/cfg/');
   await signIn('ann', 'p');
-  await preview({ three: '3' });
-  await sees('You may not change /cfg/three.');
+  await sees('Export');
+  assert.deepEqual(await page.locator('.detail > .buttons button').allTextContents(), ['Copy', 'Export']);
+  await click('Copy');
+  await dialog.getByLabel('To', { exact: true }).fill('/cfg2');
+  await click('Show what would change');
+  await sees('You may not change /cfg2/one.');
 }
 
 /** @param {Actor} actor */

@@ -7,6 +7,7 @@ journey({}, async (page, url, startPeer) => {
   await page.goto(url + '/ui/#cluster');
   await page.getByRole('group', { name: 'Recent warnings' }).locator('ol').waitFor({ state: 'attached' });
   await page.getByRole('alert').getByText(/leader/).first().waitFor();
+  await page.getByRole('alert').getByRole('code').getByText('pando status').first().waitFor();
   await page.goto(url + '/ui/#access');
   await page.getByText('The roles and users cannot be read: the cluster has no leader.').waitFor();
   await page.goto(url + '/ui/#cluster');

@@ -1,6 +1,6 @@
 // Bob may read v3 keys below /app/ and write below /app/own/ only.
 const assert = require('node:assert/strict');
-const { ask3, get3, journey, mistype } = require('./page.js');
+const { ask3, get3, hold, journey, mistype } = require('./page.js');
 const { userOf } = require('./past.js');
 const { withFewRights } = require('./fewrights.js');
 
@@ -27,17 +27,15 @@ journey({}, async (page, url) => {
   const save = () => page.getByRole('button', { name: 'Save' }).click();
   await page.getByRole('treeitem', { name: 'x', exact: true }).click();
   await shows('1');
-  await value.fill('2');
-  await save();
-  await page.getByText('your roles do not let you change this key').waitFor();
+  await page.getByText('Your roles do not let you change this key.').waitFor();
+  assert.equal(await value.getAttribute('readonly'), '');
 
   // One that he may change, also after the server has forgotten him.
   await page.goto(`${url}/ui/#v3=/app/own/y`);
   await shows('1');
   const { token } = await ask3(url, 'auth/authenticate', { name: 'root', password: 'r' });
-  await ask3(url, 'auth/user/changepw', { name: 'bob', password: 'c' }, token);
   await value.fill('bob was here');
-  await save();
+  await hold(page, '**/v3/kv/txn', save, () => ask3(url, 'auth/user/changepw', { name: 'bob', password: 'c' }, token));
   await dialog.getByText('Your session has ended').waitFor();
   await signIn('c');
   await dialog.waitFor({ state: 'detached' });

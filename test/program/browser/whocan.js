@@ -48,7 +48,8 @@ journey({}, async (page, url) => {
   await row('Roles', /^paths \/a \/a and all keys below it \/b\/\* all keys that begin with \/b\/ \/c\* all keys that begin with \/c /).waitFor();
 
   assert.equal(await page.locator('.access pre').count(), 0, 'only the guide has commands, which a test runs');
-  for (const name of ['Give access', 'Take access away', 'Manage the users of each API']) {
+  assert.doesNotMatch(await page.locator('.access').innerText(), /--init/);
+  for (const name of ['Give access', 'Take access away', 'Change a password']) {
     await (await openManual(page.getByRole('link', { name }))).locator(':target').waitFor();
   }
 });

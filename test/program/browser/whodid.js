@@ -34,7 +34,9 @@ journey({}, async (page, url, name, silent) => {
   await page.setViewportSize({ width: 1100, height: 700 });
   const who = await rows.evaluateAll((all) => all.map((row) => (
     ['change', 'who'].map((label) => row.querySelector(`[data-label=${label}]`)?.textContent).join(': '))));
-  assert.deepEqual(who, [`removed: ${shown} 127.0.0.1`, 'PUT refused: bob 127.0.0.1', 'set: unknown']);
+  assert.deepEqual(who, [`removed: ${shown} 127.0.0.1`, 'set: unknown']);
+  await page.getByText('Refused requests: 1', { exact: true }).click();
+  await page.getByRole('table', { name: 'Latest refusals' }).getByRole('row', { name: /bob 127.0.0.1 .* PUT refused/ }).waitFor();
   assert.equal(await rows.getByRole('button', { name: /^Undo/ }).count(), 2);
   await undo('removed');
   await confirm('1 change was made.');

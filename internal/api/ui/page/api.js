@@ -22,7 +22,7 @@ export const everything = { key: '', prefix: true };
 export const openSession = (top) => ({
   known: !guards.length, login: { name: '', basic: '', token: '' }, user: '',
   roles: [], grants: [everything], roots: [{ key: top, kind: 'dir' }],
-  note: '', manages: true, restricted: false, readOnly: false, barred: false, typed: false,
+  note: '', manages: true, restricted: false, barred: false,
 });
 
 export const session = openSession(top);
@@ -66,6 +66,13 @@ export function asDir(dir, { grants } = session) {
   return onlyByName ? dir : inside(dir);
 }
 
+// mayChange reports whether the user's roles allow a write at or below a name.
+/** @param {Api} api @param {string} name */
+export function mayChange({ session: { restricted, roles }, names }, name) {
+  const grants = roles.flatMap((role) => role.write);
+  return !restricted || permits(grants, name) || permits(grants, names.inside(name)) || grants.some(({ key }) => names.isBelow(key, name));
+}
+
 // unwritable returns the first of some keys that the user may not write. It reads the roles again,
 // because they may have changed since the sign-in.
 /** @param {Api} api @param {string[]} keys */
@@ -93,7 +100,8 @@ export class ApiError extends Error {
     // With code 300 the message is always "Raft Internal Error", and only the cause says anything.
     const { message, cause, errorCode } = body;
     const text = cause && errorCode !== 300 ? `${message} (${cause})` : cause || message;
-    super(text?.replace(/^etcdserver: (corrupt cluster: )?/, '') || `the server answered with ${status}`);
+    const forbidden = errorCode === 110 && session.user && 'Your roles do not allow that.'; // the server asks for a sign-in
+    super(forbidden || text?.replace(/^etcdserver: (corrupt cluster: )?/, '') || `the server answered with ${status}`);
     this.status = status;
     this.body = body;
     this.code = errorCode || 0;
@@ -265,9 +273,7 @@ async function readDir(dir, query) {
 /** @type {Api['find']} */
 export async function* find(dir, text, { most, values, hidden }) {
   const search = values ? { findValue: text, excerpt: excerptLength } : { find: text };
-  const { nodes = [], dir: isDir, partial } = await readDir(dir, { ...search, recursive: true, values: false, limit: most, hidden });
-  if (isDir && values && !partial) throw new ApiError(400, { message: 'this member cannot search values' });
-  yield nodes;
+  yield (await readDir(dir, { ...search, recursive: true, values: false, limit: most, hidden })).nodes ?? [];
 }
 
 // contents returns a page of a directory, with the start of each value. If all keys below fit on one

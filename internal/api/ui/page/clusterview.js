@@ -8,6 +8,10 @@ const loadUsage = async () => (await import('./usage.js')).Usage;
 const loadRecent = async () => (await import('./audit/recent.js')).Recent;
 const loadClients = async () => (await import('./audit/clients.js')).Clients;
 
+// withCommands sets the parts in backticks as code.
+/** @param {string} help */
+const withCommands = (help) => help.split(/`([^`]+)`/).map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
+
 /** @param {{cluster: Cluster, api: Api, shares: string[]}} props */
 export function ClusterView({ cluster, api, shares }) {
   const { now, looks, lost } = cluster;
@@ -20,7 +24,7 @@ export function ClusterView({ cluster, api, shares }) {
         <p class="dim">${now && (lost ? 'As they were last seen.' : now.members.length > 1 && now.quorum)}</p></div>
       ${now ? html`<${Members} now=${now} lost=${lost} />` : html`<p>Asking the members…</p>`}
       ${!lost && now?.notes?.map(({ text, help, page }) => html`
-        <p key=${text} class="note">${text}. ${help} <a href=${`manual/${page}`} target="_blank">What to do</a></p>`)}
+        <p key=${text} class="note">${text}. ${withCommands(help)} <a href=${`manual/${page}`} target="_blank">What to do</a></p>`)}
       ${now && showsRecent && html`
         <${Later} load=${loadRecent} api=${api} passwords=${now.passwords} holder=${cluster.holder} />`}
       <${Folded} summary="Busiest clients" load=${loadClients} api=${api} />
@@ -32,7 +36,7 @@ export function ClusterView({ cluster, api, shares }) {
 /** @param {{all: Problem[]}} props */
 const Problems = ({ all }) => html`
   <ul class="problems" role="alert" hidden=${!all.length}>${all.map(({ text, help, page, from = '' }) => html`
-    <li key=${text}><strong>${text}.</strong> ${help} <a href=${`${from}manual/${page}`} target="_blank">What to do</a></li>`)}</ul>`;
+    <li key=${text}><strong>${text}.</strong> ${withCommands(help)} <a href=${`${from}manual/${page}`} target="_blank">What to do</a></li>`)}</ul>`;
 
 /** @param {Overview} now */
 const hasSites = (now) => now.members.some((m) => m.site);

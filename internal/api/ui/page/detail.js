@@ -3,7 +3,7 @@ import { isAbsent, removed } from './api.js';
 import { DirView } from './dirview.js';
 import { editingOf } from './editing.js';
 import { Events } from './events.js';
-import { KeyView, isLarge } from './keyview.js';
+import { KeyView, isLarge, refreshPoll } from './keyview.js';
 import { Folded } from './later.js';
 import { Countdown, Listing, Roots } from './listing.js';
 import { useCurrent } from './live.js';
@@ -48,7 +48,7 @@ function natureOf({ api, tree, name, denied }) {
     return kind !== before || (key === name && isLarge(found?.size));
   }
   /** @param {Found} found KeyView does not read a large value, and so does not see its renewals */
-  const pause = (found) => (isLarge(found.size) ? renewalPause({ key: name, ...found }) : 0);
+  const pause = (found) => (isLarge(found.size) ? refreshPoll : 0);
   return { read: async (_, last) => ({ ...await look(last), name }), concerns, pause, denied };
 }
 

@@ -1,5 +1,5 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
-import { guards, permits, setting, unwritable, visit } from './api.js';
+import { guards, mayChange, permits, setting, visit } from './api.js';
 import { visible } from './escapes.js';
 import { nameField } from './namefield.js';
 import { explained, isAbort } from './outcome.js';
@@ -81,6 +81,9 @@ export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', 
     setBusy(true);
     setWrong('');
     const sentIn = visit;
+    for (const field of event.target.querySelectorAll('input')) {
+      if (field.type === 'number') field.value &&= String(field.valueAsNumber); // the APIs take no 1e3
+    }
     try {
       const result = await submit(Object.fromEntries(new FormData(event.target)), life.signal);
       if (!life.signal.aborted) done(result);
@@ -111,11 +114,15 @@ export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', 
     </dialog>`;
 }
 
+// TTLField takes up to a hundred years, which both APIs accept.
+/** @param {object} props */
+export const TTLField = (props) => html`
+  <label>Expires after <input name="ttl" type="number" min="1" max="3155760000" placeholder="never" ...${props} /></label>`;
+
 const hasTwoLogins = guards.includes('v2') && guards.includes('v3') && setting('pando-v3') !== 'only';
 
 /** @param {{api: Api, why: string, now: Overview | null, close(): void, done(next: Session): void}} props */
 export function SignIn({ api, why, now, done, close }) {
-  const [typed, setTyped] = useState(false);
   if (!why && !api.session.login.name && now?.passwords === false) {
     return html`
       <${Dialog} key="off" title="Authentication is off" cancel="Close" close=${close}>
@@ -124,7 +131,7 @@ export function SignIn({ api, why, now, done, close }) {
       <//>`;
   }
   /** @param {Fields} fields */
-  const submit = async (fields) => (await import('./access/session.js')).checkedSession(api, fields, setTyped);
+  const submit = async (fields) => (await import('./access/session.js')).checkedSession(api, fields);
   return html`
     <${Dialog} title="Sign in" action="Sign in" close=${close} submit=${submit} done=${done}>
       ${why && html`<p>${why}</p>`}
@@ -134,21 +141,9 @@ export function SignIn({ api, why, now, done, close }) {
         <a href=${api.version === 'v2' ? '#v3' : '#/'}>The ${api.version === 'v2' ? 'v3' : 'v2'} keys</a> have users of their own.</div>`}
       <label>Name <input name="user" autocomplete="username" autofocus /></label>
       <label>Password <input name="password" type="password" autocomplete="current-password" /></label>
-      ${(typed || api.session.typed) && html`
-        <label>Only these directories <input name="paths" placeholder="/app/" aria-describedby="paths" /></label>
-        <p id="paths" class="dim">This member is too old to tell your rights.
-          ${' '}Leave the field empty if you may read everything.</p>`}
       ${location.protocol === 'https:' && html`
         <p class="dim">If your certificate names you, leave name and password empty.</p>`}
     <//>`;
-}
-
-// writesUnseen reports whether the user may write a key, but not read it.
-/** @param {Api} api @param {string} key */
-async function writesUnseen(api, key) {
-  if (permits(api.session.grants, key)) return false;
-  const { isReadableNow } = await import('./access/session.js');
-  return !await isReadableNow(api, key) && !await unwritable(api, [key]);
 }
 
 // NewKey makes a key, or a directory, below the one that is shown. It keeps what is typed in the draft.
@@ -163,7 +158,7 @@ export function NewKey({ draft, close, done, denied }) {
   async function make({ name, value, ttl }, signal) {
     const key = keyOf(name);
     if (key === api.names.top || !key || (name === proposed && !missing)) throw new Error('Give it a name.');
-    if (api.version === 'v3' && await writesUnseen(api, key)) {
+    if (api.version === 'v3' && !permits(api.session.grants, key) && mayChange(api, key)) {
       throw new Error('Not created: the page must see that the name is free, and your roles do not let you read it.');
     }
     const write = dir && api.makeDir ? api.makeDir(key, ttl, signal)
@@ -179,7 +174,7 @@ export function NewKey({ draft, close, done, denied }) {
         autocomplete="off" autofocus /></label>
       ${help}
       ${!dir && html`<label>Value <textarea name="value" defaultValue=${first.value} onInput=${keep} spellcheck="false"></textarea></label>`}
-      <label>Expires after <input name="ttl" defaultValue=${first.ttl} onInput=${keep} type="number" min="1" placeholder="never" /></label>
+      <${TTLField} defaultValue=${first.ttl} onInput=${keep} />
       <p class="dim">${api.newKeyHelp}</p>
     <//>`;
 }

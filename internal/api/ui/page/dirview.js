@@ -1,4 +1,5 @@
 import { html, useState } from 'preact';
+import { mayChange } from './api.js';
 import { useOutcome } from './dialogs.js';
 import { download } from './download.js';
 import { RemoveAll } from './remove.js';
@@ -26,14 +27,14 @@ export function DirView({ api, name, missing, canWrite, denied, make, gone, goUp
     import('./transfer.js').then(({ Transfer }) => setAsked({ Form: Transfer, kind }), failed);
   }
   const importButton = html`<button key="import" onClick=${() => transfer('import')}>Import</button>`;
-  const mayChange = canWrite && name !== api.names.top;
-  const buttons = missing ? canWrite && html`
+  const [writable, isTop] = [canWrite && mayChange(api, name), name === api.names.top];
+  const buttons = missing ? writable && html`
     <button key="create" onClick=${() => make(false, api.names.parent(name), name)}>Create it</button>
     ${api.makeDir && importButton}` : html`
-    ${mayChange && html`<button onClick=${() => transfer('copy')}>Copy</button>`}
-    ${canWrite && importButton}
+    ${canWrite && !isTop && html`<button onClick=${() => transfer('copy')}>Copy</button>`}
+    ${writable && importButton}
     <button onClick=${() => exportAll().catch(failed)}>Export</button>
-    ${mayChange && html`<button class="danger" onClick=${() => setAsked({ Form: RemoveAll })}>Remove</button>`}`;
+    ${writable && !isTop && html`<button class="danger" onClick=${() => setAsked({ Form: RemoveAll })}>Remove</button>`}`;
   return html`
     ${buttons && html`<div class="buttons">${buttons}</div>`}
     <p role="status">${note || outcome?.text}</p>

@@ -14,11 +14,11 @@ export function toEditor(text) {
   return { shown, end, mixed: shown.replaceAll('\n', end) !== text };
 }
 
-// Editing is one key: what the server has, what the user has written, and what somebody else has
-// written meanwhile.
+// Editing is one key. node is the only copy of what the server has. base is the value that the user's
+// draft began with.
 class Editing {
   /** @type {Decoded | null} */ node = null;
-  /** @type {Decoded | null} */ theirs = null;
+  /** @type {Pick<Decoded, 'bytes' | 'text'>} */ base = { bytes: new Uint8Array(), text: null };
   /** @type {Change | null} */ later = null;
   /** @type {(() => void) | null} */ render = null;
   /** @type {(error: Failure) => void} */ denied = () => {};
@@ -31,7 +31,6 @@ class Editing {
   user = '';
   gone = false;
   saving = false;
-  allowed = true;
   indented = false; // JSON is shown indented, which is no edit
   interrupted = false; // a sign-in has hidden the unsaved text
   saves = 0;
@@ -50,7 +49,7 @@ class Editing {
   /** @param {() => void} render @param {Editing['denied']} denied */
   enter(render, denied) {
     const unsaved = this.doubts.size ? 'Perhaps saved: the outcome is unknown.' : 'This text is not saved yet.';
-    this.set({ render, denied, user: this.api.session.user, allowed: true, note: this.dirty ? unsaved : '' });
+    this.set({ render, denied, user: this.api.session.user, note: this.dirty ? unsaved : '' });
     const { signal } = visit;
     const stop = listen((event) => this.told(event));
     return () => {
@@ -76,20 +75,20 @@ class Editing {
 
   // discard drops the user's text, and with it a conflict.
   discard() {
-    if (this.theirs) this.show(this.theirs);
+    if (this.node && this.conflict) this.show(this.node);
     else this.set({ draft: this.text.shown, earlier: null });
   }
 
   /** @param {Decoded} node */
   show(node, note = '') {
     const text = this.layOut(node);
-    this.set({ node, text, draft: text.shown, earlier: null, theirs: null, gone: false, note });
+    this.set({ node, base: node, text, draft: text.shown, earlier: null, gone: false, note });
   }
 
   // layOut returns a value as the editor shows it.
-  /** @param {Decoded | null} node */
-  layOut(node) {
-    const text = toEditor(node?.text ?? '');
+  /** @param {{text: string | null}} value */
+  layOut(value) {
+    const text = toEditor(value.text ?? '');
     return { ...text, shown: this.indented && pretty(text.shown) || text.shown };
   }
 
@@ -98,7 +97,7 @@ class Editing {
   indent(indented) {
     const { dirty, draft } = this;
     this.indented = indented;
-    const text = this.layOut(this.node);
+    const text = this.layOut(this.base);
     this.set({ text, draft: dirty ? indented && pretty(draft) || draft : text.shown });
   }
 
@@ -113,9 +112,14 @@ class Editing {
   }
 
   get dirty() {
-    if (!this.node || this.node.text === null) return false;
-    if (this.earlier) return this.draft.replaceAll('\n', this.earlier.end) !== this.node.text;
+    if (this.base.text === null) return false;
+    if (this.earlier) return this.draft.replaceAll('\n', this.earlier.end) !== this.base.text;
     return this.draft !== this.text.shown;
+  }
+
+  // conflict: somebody else has written another value since the draft began.
+  get conflict() {
+    return !!this.node && !this.gone && !sameBytes(this.node, this.base);
   }
 
   // told takes an event, or the result of a read, in any order. During a save, the newest one waits.
@@ -135,13 +139,13 @@ class Editing {
     if (removed(event) || dir) {
       if (this.gone) return;
       const how = event.action === 'expire' ? 'has expired' : 'was removed';
-      this.set({ gone: true, theirs: null, note: `This key ${how}. ${this.dirty ? `Saving makes it anew${this.lostTTL}.` : ''}` });
+      this.set({ gone: true, note: `This key ${how}. ${this.dirty ? `Saving makes it anew${this.lostTTL}.` : ''}` });
     } else this.changed(this.api.decode(event.node));
   }
 
   /** @param {Change} event */
   isNews(event) {
-    const known = this.theirs ?? this.node;
+    const known = this.node;
     const { modifiedIndex } = event.node;
     if (!known || this.gone || modifiedIndex > known.modifiedIndex) return true;
     if (!this.missed) return false;
@@ -155,9 +159,8 @@ class Editing {
     const sent = this.doubts.get(node.text);
     this.doubts.clear(); // their conditions no longer hold
     if (sent !== undefined) this.saved(node, sent);
-    else if (this.node && sameBytes(node, this.node)) {
-      this.set({ node, theirs: null, gone: false, note: this.gone ? '' : this.note });
-    } else if (this.dirty) this.set({ theirs: node, gone: false, note: '' });
+    else if (this.node && !this.gone && sameBytes(node, this.node)) this.set({ node });
+    else if (this.dirty || (this.node && sameBytes(node, this.base))) this.set({ node, gone: false, note: '' });
     else this.show(node, this.node ? 'It has just been changed.' : '');
   }
 
@@ -170,9 +173,9 @@ class Editing {
     if (gaps === this.gaps) this.told(event); // another read follows a gap
   }
 
-  async save(over = this.node) {
+  async save() {
+    const { node: over, draft: sent, gaps } = this;
     if (!over || this.saving) return;
-    const { draft: sent, gaps } = this;
     const value = sent.replaceAll('\n', this.origin.end);
     this.set({ saving: true, note: '' });
     try {
@@ -207,16 +210,13 @@ class Editing {
     const node = overtaken && await this.api.read(this.name).catch(() => null);
     if (node && node.text === value) this.saved(node, sent); // by an earlier attempt
     else if (node && this.doubts.has(node.text)) this.changed(node);
-    else if (node) {
-      const same = node.text !== null && node.text === this.node?.text;
-      this.set(same ? { node, theirs: null, gone: false, note: 'Not saved: try again.' }
-        : { theirs: node, gone: false });
-    } else if (error.code === codes.notFound) {
-      this.set({ gone: true, theirs: null, note: `Not saved: this key was removed. Saving again makes it anew${this.lostTTL}.` });
+    else if (node) this.set({ node, gone: false, note: sameBytes(node, this.base) ? 'Not saved: try again.' : '' });
+    else if (error.code === codes.notFound) {
+      this.set({ gone: true, note: `Not saved: this key was removed. Saving again makes it anew${this.lostTTL}.` });
     } else if (error.stranger) {
       this.set({ note: 'Not saved: sign in, and save again.' });
       this.denied(error);
-    } else if (error.denied) this.set({ allowed: false, note: 'Not saved: your roles do not let you change this key.' });
+    } else if (error.denied) this.set({ note: 'Not saved: your roles do not let you change this key.' });
     else if (error.unknown || !this.doubts.has(value)) this.set({ note: outcomeText('saved', error) });
     else this.set({ note: `Perhaps saved by the earlier attempt. This one failed: ${error.message}` });
   }

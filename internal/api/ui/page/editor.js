@@ -1,5 +1,4 @@
 import { html, useEffect, useRef, useState } from 'preact';
-import { unwritable } from './api.js';
 import { diff } from './diff.js';
 import { useMemo } from './memo.js';
 import { merge } from './merge.js';
@@ -27,26 +26,18 @@ export function Editor({ edit, writable }) {
   /** @type {Ref<HTMLElement>} */
   const field = useRef();
   useEffect(() => { if (edit.interrupted && document.activeElement?.id === 'user') field.current.focus(); }, []);
-  const asked = useRef(false);
-  // Rights are looked up when somebody begins to edit, not for each key that is read. In v3 that
-  // would take a request for each role.
-  async function begin() {
-    if (!writable || asked.current || edit.api.version !== 'v2') return;
-    asked.current = true;
-    if (await unwritable(edit.api, [edit.name]).catch(() => '')) edit.set({ allowed: false, note: 'Your roles do not let you change this key.' });
-  }
   /** @param {KeyboardEvent} event */
   function pressed(event) {
     if (!(event.ctrlKey || event.metaKey) || event.key !== 's') return;
     event.preventDefault();
-    if (writable && edit.dirty && !edit.theirs) edit.save();
+    if (writable && edit.dirty && !edit.conflict) edit.save();
   }
   return html`
     ${edit.origin.mixed && html`<p>Its lines end in different ways. Saving makes them all end alike.</p>`}
     <div class="code ${long ? 'long' : colours ? 'coloured' : ''}">
       <pre aria-hidden="true">${colours?.map(([kind, text]) => (
         kind ? html`<span class=${kind}>${text}</span>` : text)) ?? copy}${'\n'}</pre>
-      <textarea key="text" aria-label="Value" spellcheck="false" readOnly=${!writable} value=${edit.draft} onFocus=${begin}
+      <textarea key="text" aria-label="Value" spellcheck="false" readOnly=${!writable} value=${edit.draft}
         ref=${field} onInput=${typed} onKeyDown=${pressed}></textarea>
     </div>`;
 }
@@ -61,9 +52,9 @@ export function Format({ edit }) {
 }
 
 // Conflict shows what somebody else has written, and lets the user decide.
-/** @param {{edit: Editing & {theirs: Decoded}}} props */
+/** @param {{edit: Editing & {node: Decoded}}} props */
 export function Conflict({ edit }) {
-  const { theirs, draft } = edit;
+  const { node: theirs, draft } = edit;
   /** @type {Record<string, string>} */
   const colours = { '-': 'theirs', '+': 'mine', ' ': '' };
   const other = edit.layOut(theirs).shown;
@@ -81,7 +72,7 @@ export function Conflict({ edit }) {
         html`<div class=${colours[sign]}>${sign === '-' ? '−' : sign} ${line}</div>`)}</pre>`}
       <div class="buttons">
         ${both !== null && html`<button class="primary" onClick=${() => takeBoth(both)}>Take both</button>`}
-        <button onClick=${() => edit.save(theirs)}>Save mine</button>
+        <button onClick=${() => edit.save()}>Save mine</button>
         <button onClick=${() => edit.discard()}>Take theirs</button>
       </div>
     </div>`;

@@ -4,12 +4,6 @@ import { codes, permits } from './api.js';
 /** @param {Names} names @param {Root} root */
 const pathOf = (names, { key, kind }) => names.title(kind === 'dir' ? names.inside(key) : key);
 
-/** @param {Api} api @param {string} key */
-async function isReadable(api, key) {
-  if (permits(api.session.grants, key)) return true;
-  return import('./access/session.js').then(({ isReadableNow }) => isReadableNow(api, key)).catch(() => false);
-}
-
 // addressOf returns the address of the key that a text names, or else that of a search. A missing key
 // that begins with a slash has its own page, which searches too.
 /** @param {Api} api @param {string} text */
@@ -19,7 +13,7 @@ async function addressOf(api, text) {
   const root = session.roots.find((one) => [text, text + '/'].includes(pathOf(names, one)));
   if (root) return names.link(root.key);
   const search = names.searchLink(text);
-  if (!names.isPath(text) || !await isReadable(api, key)) return search;
+  if (!names.isPath(text) || !permits(session.grants, key)) return search;
   try {
     const { at = key } = await look(key);
     return names.link(at);

@@ -1,9 +1,9 @@
 // The dialogs that rename a key and change its TTL. They are loaded on first use.
 import { html, useState } from 'preact';
-import { Dialog } from './dialogs.js';
+import { Dialog, TTLField } from './dialogs.js';
 import { nameField } from './namefield.js';
 import { explained } from './outcome.js';
-import { despiteRenewals } from './renewals.js';
+import { despiteRenewals, useSeen } from './renewals.js';
 import { none, surroundingsOf } from './surroundings.js';
 import { left } from './text.js';
 
@@ -68,23 +68,21 @@ export function Rename({ api, edit, close }) {
     <//>`;
 }
 
-// ChangeTTL changes a key only if it has the value that it had when the dialog was opened.
 /** @param {Props} props */
 export function ChangeTTL({ api, edit, close }) {
-  const [seen] = useState(edit.node);
-  const [seconds] = useState(left(seen) || '');
+  const ifAsSeen = useSeen(edit);
+  const [seconds] = useState(left(edit.node) || '');
   /** @param {Fields} fields @param {AbortSignal} signal */
   async function change({ ttl }, signal) {
-    await explained('changed', despiteRenewals(api.read, seen, (current) => api.setTTL(current, ttl, signal)));
+    await explained('changed', ifAsSeen((current) => api.setTTL(current, ttl, signal)));
     await edit.read().catch(() => {}); // the watch tells the change too
     edit.set({ note: ttl ? 'The TTL was changed.' : 'The key has no TTL now.' });
   }
   return html`
     <${Dialog} title=${`TTL of ${api.names.title(edit.name)}`} action="Set" writes
       close=${close} submit=${change} done=${close}>
-      <label>Expires after <input name="ttl" type="number" min="1" placeholder="never"
-        defaultValue=${seconds} autofocus /></label>
+      <${TTLField} defaultValue=${seconds} autofocus />
       <p class="dim">In seconds from now. Leave it empty to make the key permanent.</p>
-      ${seen.lease && html`<p>The key leaves its lease, so renewals of that lease no longer keep it alive.</p>`}
+      ${edit.node.lease && html`<p>The key leaves its lease, so renewals of that lease no longer keep it alive.</p>`}
     <//>`;
 }

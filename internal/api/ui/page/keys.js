@@ -10,7 +10,7 @@ import { View, show } from './view.js';
 const newKeys = new Set(); // the dialogs "New key" that their users have not closed
 
 const loadAccessView = async () => (await import('./access/view.js')).AccessView;
-const rightsPause = 5000; // ms between two looks at the roles of a user who may read nothing
+const rightsPause = 5000; // ms between two looks at the roles of a user who is not root
 const whoAreYou = 'This server wants to know who you are.';
 
 // whySignIn explains that the server has refused the user's login. v3 does not say why a token has ended.
@@ -37,19 +37,17 @@ function needsName({ user, grants }, tree, { key = tree.names.top }) {
   return !grants.length || !(tree.covers(key) || permits(grants, key));
 }
 
-// useFirstRight calls gained once a user who may read nothing has been given a right.
-/** @param {Api} api @param {() => Promise<void>} gained @param {(error: Failure) => void} failed */
-function useFirstRight(api, gained, failed) {
-  const { session } = api;
-  const waits = !!session.user && !session.grants.length;
+// useRights passes changed roles to adopt. No event tells of a new right.
+/** @param {Api} api @param {Tree} tree @param {(next: Session) => Promise<unknown>} adopt @param {(error: Failure) => void} failed */
+function useRights(api, tree, adopt, failed) {
   useEffect(() => {
-    if (!waits) return undefined;
+    if (!api.session.restricted) return undefined;
+    let known = JSON.stringify(api.session.roles);
     const timer = setInterval(() => document.hidden || look().catch(refused), rightsPause);
     async function look() {
       const next = await sessionOf(api);
-      if (!next.grants.length) return;
-      Object.assign(session, next);
-      await gained();
+      if (JSON.stringify(next.roles) !== known) await adopt(next);
+      known = JSON.stringify(next.roles);
     }
     /** @param {Failure} error */
     function refused(error) {
@@ -58,7 +56,7 @@ function useFirstRight(api, gained, failed) {
       failed(error);
     }
     return () => clearInterval(timer);
-  }, [waits]);
+  }, [tree, api.session.restricted]);
 }
 
 // useTree returns the tree of the user's keys, and replaces it when the rights change.
@@ -77,22 +75,28 @@ function useTree({ api, at, begun }, setNote, setAsking) {
   async function begin(fresh = new api.Tree(session.roots, changed)) {
     await fresh.begin(session.barred ? undefined : at.key);
     const stranger = session.barred || needsName(session, fresh, at);
-    if (stranger && !at.access) setAsking({ sign: whoAreYou, onArrival: true });
+    if (stranger) setAsking({ sign: whoAreYou, onArrival: true });
     if (fresh.roots.length) begun(fresh.whole && !fresh.rows().length);
     setTree(fresh);
     changed();
     setNote('');
   }
 
-  // recheck follows a refusal. New rights get a new tree. With the same rights, only a sign-in helps.
+  // adopt takes over the user's current rights. It reports whether they have needed a new tree.
+  /** @param {Session} next */
+  async function adopt(next) {
+    const differs = [tree, session].some(({ roots }) => JSON.stringify(roots) !== JSON.stringify(next.roots));
+    Object.assign(session, next);
+    await (differs ? begin() : changed());
+    return differs;
+  }
+
+  // recheck follows a refusal. With the same rights, only a sign-in helps.
   /** @param {Failure} refusal */
   async function recheck(refusal) {
     if (refusal.stranger && session.user) throw refusal;
-    const next = await sessionOf(api);
-    const differs = [tree, session].some(({ roots }) => JSON.stringify(roots) !== JSON.stringify(next.roots));
-    Object.assign(session, next);
-    if (differs) return begin();
-    setAsking({ sign: next.user ? `${next.user} may not read that.` : whoAreYou });
+    if (await adopt(await sessionOf(api))) return;
+    setAsking({ sign: session.user ? `${session.user} may not read that.` : whoAreYou });
   }
 
   /** @param {Failure} error */
@@ -129,7 +133,7 @@ function useTree({ api, at, begun }, setNote, setAsking) {
       if (!error.denied) setTimeout(tryAgain, 2000); // the server is starting, or away
     }).then(show);
   }, [attempt]);
-  useFirstRight(api, begin, failed);
+  useRights(api, tree, adopt, failed);
   return { tree, failed, reveal };
 }
 
@@ -214,7 +218,7 @@ export function Keys({ api, other, at, cluster, looked, canWrite, v3, begun, sig
     ${note && (tree.begun || !at.cluster) && html`<p class="note" role="alert">${note} <button onClick=${() => setNote('')}>Close</button></p>`}
     ${removal && html`<${View} of="Removed" key=${removal.index} api=${api} ...${removal} close=${() => setRemoval(null)} />`}
     ${draft && html`<${View} of="NewKey" key=${draft} draft=${draft} close=${close} done=${created} denied=${failed} />`}
-    ${asking && html`
+    ${asking && !(asking.onArrival && view) && html`
       <${View} of="SignIn" api=${api} now=${cluster.now} why=${asking.sign} close=${() => setAsking(null)} done=${signedIn} />`}
     <main class=${view ? 'alone' : isDir ? 'dir' : atStart ? '' : 'chosen'}>
       <nav aria-label="Tree">

@@ -1,4 +1,5 @@
 import { html, useEffect, useLayoutEffect, useState } from 'preact';
+import { mayChange } from './api.js';
 import { download } from './download.js';
 import { editingOf } from './editing.js';
 import { Conflict, Editor, Format } from './editor.js';
@@ -10,7 +11,7 @@ import { hex, maxShown, size as sizeOf } from './text.js';
 
 /** @typedef {'Rename' | 'ChangeTTL' | 'RemoveKey'} Question */
 
-const renewalPoll = 2000; // ms between two reads of a key that has a TTL
+export const refreshPoll = 2000; // ms between two reads of an open v2 key
 
 export const isLarge = (size = 0) => size > maxShown;
 
@@ -26,10 +27,10 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
 
   useLayoutEffect(() => e.enter(() => render((n) => n + 1), denied), []);
   useLayoutEffect(() => e.distrust(), [tree]);
-  // An event brings the new value, so it needs no read. The renewal of a TTL makes no event.
-  const timed = !!e.node?.expiration && !e.gone;
-  const source = { read: async () => large || e.read(), concerns: () => false, pause: () => (timed ? renewalPoll : 0), denied };
-  const { error } = useCurrent(source, [tree, tree.begun, large, timed]);
+  // An event brings the new value, so it needs no read. v2 can renew or add a TTL without an event.
+  const polls = api.version === 'v2';
+  const source = { read: async () => large || e.read(), concerns: () => false, pause: () => (polls ? refreshPoll : 0), denied };
+  const { error } = useCurrent(source, [tree, tree.begun, large]);
   useEffect(() => { if (e.saves) saved(); }, [e.saves]);
 
   async function save() {
@@ -39,7 +40,7 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
   // ask opens a dialog. A large value is read only now, and Set TTL proposes the time that is left now.
   /** @param {Question} question */
   function ask(question) {
-    if (large || (timed && question === 'ChangeTTL')) e.read().then(() => e.node && setAsking(question), failed);
+    if (large || (polls && question === 'ChangeTTL')) e.read().then(() => e.node && setAsking(question), failed);
     else setAsking(question);
   }
   function removed() {
@@ -47,7 +48,7 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
     goUp();
   }
 
-  const writable = canWrite && e.allowed;
+  const writable = canWrite && mayChange(api, name);
   const actions = html`
     <button onClick=${() => save().catch(failed)}>Download</button>
     ${writable && !e.gone && html`
@@ -56,11 +57,11 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
       <button class="danger" onClick=${() => ask('RemoveKey')}>Remove</button>`}`;
   const close = () => setAsking(null);
   const dialog = asking === 'RemoveKey'
-    ? html`<${RemoveKey} api=${api} name=${name} node=${e.node} close=${close} gone=${gone} done=${removed} />`
+    ? html`<${RemoveKey} api=${api} name=${name} edit=${e} close=${close} gone=${gone} done=${removed} />`
     : asking && html`<${Later} key=${asking} load=${async () => (await import('./keydialogs.js'))[asking]}
       api=${api} edit=${e} close=${close} />`;
 
-  if (large || (e.node && e.node.bytes.length > maxShown)) {
+  if (large || isLarge(e.base.bytes.length)) {
     const node = large || !e.node ? { key: name, expiration } : e.node;
     return html`
       <p class="dim">
@@ -75,13 +76,14 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
   return html`
     ${error && html`<p class="bad" role="status">This value may be out of date: ${error.message}</p>`}
     <${Facts} edit=${e} />
-    ${e.node.text === null
+    ${e.base.text === null
       ? html`<p>This value is not text, so it cannot be edited here.</p><pre class="hex" tabindex="0">${hex(e.node.bytes)}</pre>`
       : html`<${Editor} edit=${e} writable=${writable} />`}
-    ${e.theirs && html`<${Conflict} edit=${e} />`}
+    ${e.conflict && html`<${Conflict} edit=${e} />`}
+    ${canWrite && !writable && html`<p class="dim">Your roles do not let you change this key.</p>`}
     <p role="status" class=${e.note && e.doubts.size ? 'note' : ''}>${e.saving ? 'Saving…' : e.note}</p>
     <div class="buttons">
-      ${writable && e.node.text !== null && !e.theirs && html`
+      ${writable && e.base.text !== null && !e.conflict && html`
         <button class=${e.dirty || e.gone ? 'primary' : ''} disabled=${!e.dirty && !e.gone && !e.indented || e.saving}
           onClick=${() => e.save()}>Save</button>`}
       ${e.dirty && html`<button onClick=${() => e.discard()}>Discard</button>`}
@@ -94,7 +96,7 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
 /** @param {{edit: Editing & {node: Decoded}}} props */
 function Facts({ edit }) {
   const { node, draft, gone } = edit;
-  const verdict = useVerdict(edit.name, node.text === null ? '' : draft);
+  const verdict = useVerdict(edit.name, draft);
   return html`
     <p class="dim">
       ${node.expiration && !gone && html`<strong class="ttl" title="Saving keeps this time.">expires in <${Countdown} node=${node} /></strong> · `}

@@ -35,7 +35,7 @@ const pageOf = (api, dir, from, hidden) => ({
     return { ...page, from, mayHide: hidden === false && !from && !page.nodes.length && await mayHide(api, dir) };
   },
   concerns: (event, page) => concerns(api, dir, page, event),
-  pause: (page) => Math.min(...page.nodes.map(renewalPause)),
+  pause: (page) => Math.min(...page.nodes.filter((node) => api.version === 'v2' || node.lease).map(renewalPause)),
 });
 
 /** @param {Failure} error */

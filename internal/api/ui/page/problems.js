@@ -17,7 +17,5 @@ export function problems({ now, lost, holder }) {
     const other = now?.members.find((m) => m.id !== now.self && m.status && m.clientURLs?.length);
     return [{ text, help, page: 'reference/troubleshooting.md', from: other && other.clientURLs?.[0] + '/ui/' }];
   }
-  if (!now) return [];
-  // During an upgrade, a load balancer may pass the request to a member that sends no verdict.
-  return now.problems ?? [{ text: 'This member is older than the page', help: 'Reload the page.', page: 'install.md' }];
+  return now?.problems ?? [];
 }

@@ -4,7 +4,7 @@ import { Dialog, useOutcome } from './dialogs.js';
 import { Later } from './later.js';
 import { mayPass, useCurrent } from './live.js';
 import { explained } from './outcome.js';
-import { despiteRenewals } from './renewals.js';
+import { useSeen } from './renewals.js';
 import { keyCount } from './text.js';
 
 /** @typedef {{api: Api, name: string, close(): void, done(): void, gone: DetailProps['gone']}} Props */
@@ -17,20 +17,19 @@ async function expiresUnseen(api, name) {
   return expiresAbove(key) || expiresInShare(key);
 }
 
-// RemoveKey removes a key if it has the value that it had when the question was asked.
-/** @param {Props & {node: Decoded}} props */
-export function RemoveKey({ api, name, node, close, done, gone }) {
-  const [seen] = useState(node);
-  const { answer: expires } = useCurrent({ read: () => expiresUnseen(api, name) }, []);
+/** @param {Props & {edit: Editing & {node: Decoded}}} props */
+export function RemoveKey({ api, name, edit, close, done, gone }) {
+  const ifAsSeen = useSeen(edit);
+  const { answer } = useCurrent({ read: () => expiresUnseen(api, name) }, []);
+  const expires = !!(edit.node.expiration || edit.node.lease || answer);
   /** @param {Fields} _ @param {AbortSignal} signal */
   async function remove(_, signal) {
-    const removal = despiteRenewals(api.read, seen, (current) => api.remove(current, signal));
-    gone({ name, index: await explained('removed', removal) });
+    gone({ name, expires, index: await explained('removed', ifAsSeen((current) => api.remove(current, signal))) });
   }
   return html`
     <${Dialog} title=${`Remove ${api.names.title(name)}?`} action="Remove" writes
       close=${close} submit=${remove} done=${done}>
-      ${(node.expiration || node.lease || expires) && html`<p>This key expires, so an undo does not bring it back.</p>`}
+      ${expires && html`<p>This key expires, so an undo does not bring it back.</p>`}
     <//>`;
 }
 
@@ -39,6 +38,7 @@ export function RemoveKey({ api, name, node, close, done, gone }) {
 export function RemoveAll({ api, name, close, done, gone }) {
   const [found, setFound] = useState(/** @type {Counted | null} */ (null));
   const [wrong, setWrong] = useState('');
+  const { answer: life } = useCurrent({ read: async () => api.expiryOf?.(name, true) }, []);
   const count = () => api.count(name).then(setFound);
   useEffect(() => { count().catch((error) => setWrong(error.message)); }, []);
   /** @param {Fields} fields @param {AbortSignal} signal */
@@ -46,7 +46,7 @@ export function RemoveAll({ api, name, close, done, gone }) {
     if (!found) throw new Error('The keys are not counted yet.');
     if (typed.replace(/[ ,.]/g, '') !== String(found.keys)) throw new Error(`Enter ${found.keys} to remove them.`);
     const result = await explained('removed', api.removeAll(name, found, signal));
-    if (result) return gone({ name, ...result });
+    if (result) return gone({ name, ...result, expires: !!(life?.expiration || life?.above) });
     await count();
     throw new Error('Nothing was removed: there are new keys. Look at the number again.');
   }
@@ -77,7 +77,7 @@ function useEndWithItsData(api, removal, end) {
 
 // Removed says what was removed, and offers to undo that.
 /** @param {Removal & {api: Api, close(): void}} props */
-export function Removed({ api, name, keys, index, close }) {
+export function Removed({ api, name, keys, index, expires, close }) {
   const [asking, setAsking] = useState(false);
   /** @type {Kept<import('./undo/dialog.js').Outcome>} */
   const [outcome, setOutcome] = useOutcome('Undo');
@@ -87,7 +87,7 @@ export function Removed({ api, name, keys, index, close }) {
     <div class="note buttons" role="group" aria-label="Removal">
       <p role="status">${outcome ? html`Undo of ${title}: ${outcome.text}`
         : html`Removed ${title}${keys !== undefined && ', ' + keyCount(keys)}`}</p>
-      ${!outcome?.complete && html`<button onClick=${() => setAsking(true)}>Undo</button>`}
+      ${!expires && !outcome?.complete && html`<button onClick=${() => setAsking(true)}>Undo</button>`}
       <button onClick=${close}>Close</button>
     </div>
     ${asking && html`

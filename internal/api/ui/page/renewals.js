@@ -1,5 +1,6 @@
 // A service stays registered by renewing the TTL of its key. In v2 each renewal gives the key a new
 // index but makes no event, so the index that the page knows is usually out of date.
+import { useRef } from 'preact';
 import { codes, visit } from './api.js';
 import { sameBytes } from './text.js';
 
@@ -27,4 +28,16 @@ export async function despiteRenewals(read, seen, write) {
       node = now;
     }
   }
+}
+
+// useSeen is despiteRenewals for a dialog, whose user has seen the key as it was when the dialog opened.
+// After a refusal the key is read again, so that the next attempt is about its current value.
+/** @type {(edit: Editing & {node: Decoded}) => <T>(write: (node: Decoded) => Promise<T>) => Promise<T>} */
+export function useSeen(edit) {
+  const seen = useRef(edit.node);
+  return (write) => despiteRenewals(edit.api.read, seen.current, write).catch(async (error) => {
+    if (error.refused) await edit.read().catch(() => {});
+    seen.current = edit.node;
+    throw error;
+  });
 }

@@ -50,9 +50,9 @@ export function left(node) {
   return node.expiration ? Math.max(1, Math.ceil((Date.parse(node.expiration) - now()) / 1000)) : 0;
 }
 
-// renewalPause is after how many ms the page reads a TTL again. Its renewal makes no event.
+// renewalPause is after how many ms the page reads a TTL again. A refresh, which may also add a TTL, makes no event.
 /** @param {Entry} node */
-export const renewalPause = (node) => (node.expiration ? 1000 * Math.min(30, Math.max(2, left(node) / 4)) : Infinity);
+export const renewalPause = (node) => 1000 * Math.min(30, node.expiration ? Math.max(2, left(node) / 4) : Infinity);
 
 const hexShown = 64 << 10;
 

@@ -8,6 +8,7 @@ import { nameField } from './namefield.js';
 import { none, surroundingsOf } from './surroundings.js';
 import { duration, sameBytes } from './text.js';
 import { above, pathInV2 } from './undo/past.js';
+import { byKey } from './undo/plan.js';
 
 /**
  * @typedef {import('./surroundings.js').Surroundings} Surroundings
@@ -15,9 +16,6 @@ import { above, pathInV2 } from './undo/past.js';
  */
 
 const unseenNote = ' The page could not check for shared keys, or for a TTL on a directory above.';
-
-/** @type {<T extends {key: string}>(all: T[]) => Map<string, T>} */
-const byKey = (all) => new Map(all.map((one) => [one.key, one]));
 
 // changesOf returns the items that differ from the nodes on the server. Each has the prevIndex of
 // the node that it replaces, or 0.

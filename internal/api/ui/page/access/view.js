@@ -123,9 +123,8 @@ function List({ items, none }) {
       <button aria-expanded=${whole} onClick=${() => setWhole(!whole)}>All ${items.length}</button>`}`;
 }
 
-// Guide links to the commands, because they depend on how the cluster was set up.
 const Guide = () => html`
   <h2>Change access</h2>
-  <p>With <code>--init</code>: <a href="manual/security.md#give-a-team-access" target="_blank">Give access</a>
-    ${' or '}<a href="manual/security.md#take-access-away" target="_blank">Take access away</a>.
-    With passwords: <a href="manual/security.md#turn-passwords-on" target="_blank">Manage the users of each API</a>.</p>`;
+  <p><a href="manual/security.md#give-a-team-access" target="_blank">Give access</a>${', '}
+    <a href="manual/security.md#take-access-away" target="_blank">Take access away</a>${' or '}
+    <a href="manual/security.md#change-a-password-or-remove-a-user" target="_blank">Change a password</a>.</p>`;

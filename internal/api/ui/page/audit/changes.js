@@ -1,17 +1,17 @@
 // The history of a key or a directory, and the way from there to an undo.
 import { html, useLayoutEffect, useReducer, useState } from 'preact';
-import { isGap } from '../api.js';
+import { isGap, mayChange } from '../api.js';
 import { Dialog, useOutcome } from '../dialogs.js';
 import { editingOf, toEditor } from '../editing.js';
 import { visible } from '../escapes.js';
 import { listen } from '../live.js';
 import { AskTime, Undo } from '../undo/dialog.js';
-import { changedBy, choices, covers, scopeOf, titleOf } from '../undo/scopes.js';
+import { choices, covers, scopeOf, titleOf } from '../undo/scopes.js';
 import { Gaps, Refusal } from './common.js';
-import { historyOf } from './history.js';
-import { Lines, removals } from './lines.js';
+import { historyOf, maxLines } from './history.js';
+import { Lines, Refusals } from './lines.js';
 
-const [few, many] = [100, 1000]; // lines at first, and on request
+const few = 100; // lines at first
 
 /**
  * @typedef {import('../undo/dialog.js').Target} Target
@@ -55,14 +55,14 @@ function useHistory({ api, name, kind, saves }) {
   }, [name, asked, kind, saves, breaks]);
   /** @param {number} [last] */
   const ask = (last) => setAsked((old) => ({ last: last ?? old.last }));
-  const newer = latest > (found?.records.find((line) => line.index)?.index ?? 0);
+  const newer = latest > (found?.records[0]?.index ?? 0);
   return { answer: found?.name === name ? found : null, newer, last: asked.last, ask, breaks };
 }
 
 /** @param {Api} api @param {string} name @param {string} text */
 function putInEditor(api, name, text) {
   const edit = editingOf(api, name);
-  if (!edit.allowed || typeof edit.node?.text !== 'string') return edit.set({ note: 'This key cannot be edited here.' });
+  if (edit.base.text === null) return edit.set({ note: 'This key cannot be edited here.' });
   const earlier = toEditor(text);
   edit.set({ earlier, draft: earlier.shown, note: 'This is an earlier value. Save it if it is right.' });
   document.querySelector('textarea')?.focus();
@@ -93,13 +93,14 @@ export function Changes(props) {
   const undo = (line) => setDialog({
     scopes: choices(api, line, shown),
     before: line.index,
-    written: removals.includes(line.action) ? undefined : changedBy(line)?.key,
+    line,
     when: `before ${api.word} ${line.index}` + (line.time && ` (${new Date(line.time).toLocaleString()})`),
   });
   /** @param {string} text */
   const use = (text) => (editingOf(api, name).dirty ? setEarlier(text) : putInEditor(api, name, text));
-  const { records, versions, gaps, omitted = 0, older, wrong, error } = answer ?? {};
-  const mayUndo = canWrite && !api.session.readOnly && error?.status !== 404;
+  const { records, refusals, versions, gaps, omitted = 0, older, wrong, error } = answer ?? {};
+  const writable = canWrite && mayChange(api, name);
+  const mayUndo = writable && error?.status !== 404;
   return html`
     <p role="status" class=${outcome?.complete === false ? 'bad' : ''}>
       ${outcome ? html`Undo of <bdi>${titleOf(outcome.scope)}</bdi>: ${outcome.text}` : !answer && 'Asking the members…'}</p>
@@ -110,12 +111,13 @@ export function Changes(props) {
     </div>`}
     ${error && html`<${Refusal} error=${error} what="who changed a key" />`}
     <${Gaps} gaps=${gaps} />
+    ${refusals && html`<${Refusals} api=${api} shown=${shown} ...${refusals} />`}
     ${records?.length === 0 && !error && html`<p>No change is recorded.</p>`}
-    ${!!records?.length && html`<${Lines} key=${name} api=${api} lines=${records} shown=${shown} versions=${versions}
-      undo=${mayUndo && undo} use=${canWrite && kind === 'key' && use} />`}
+    ${!!records?.length && html`<${Lines} key=${name} label="History" api=${api} lines=${records} shown=${shown} versions=${versions}
+      undo=${mayUndo && undo} use=${writable && kind === 'key' && use} />`}
     ${wrong && html`<p class="dim">Older values may be missing. ${visible(wrong)}</p>`}
     ${(omitted > 0 || older) && html`<p>Older changes are not shown.${' '}
-      ${last < many ? html`<button onClick=${() => ask(many)}>Show more</button>` : older ? 'pando get --at reads them.' : 'pando history lists all.'}</p>`}
+      ${last < maxLines ? html`<button onClick=${() => ask(maxLines)}>Show more</button>` : older ? 'pando get --at reads them.' : 'pando history lists all.'}</p>`}
     ${earlier !== null && html`
       <${Dialog} title="Replace your unsaved text?" action="Replace" close=${() => setEarlier(null)}
         submit=${() => putInEditor(api, name, earlier)} done=${() => setEarlier(null)}>

@@ -24,6 +24,12 @@ export const Gaps = ({ gaps }) => !!gaps?.length && html`
   <ul class="problems" aria-label="What is missing">${gaps.map(({ message }) => html`
     <li>${visible(message[0].toUpperCase() + message.slice(1))}.</li>`)}</ul>`;
 
+/** @param {string} time */
+export function timeOf(time) {
+  const date = new Date(time);
+  return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
+}
+
 // User sets the page's own words apart from the names of users.
 /** @param {{name: string}} props */
 export const User = ({ name }) => (name ? html`<bdi>${visible(name)}</bdi>` : html`<i class="dim">not signed in</i>`);

@@ -7,25 +7,28 @@ import { askAsRoot } from './common.js';
 import { Versions } from './versions.js';
 
 const linesPerRead = 10; // a line that has to be read from an earlier state counts as so many
+export const maxLines = 1000; // that the server sends
 
 /**
  * @typedef {{dir: boolean, missing: boolean, last: number, refusal?: Failure, signal: AbortSignal}} Options
- * @typedef {{records: Line[], gaps?: Gap[], omitted?: number, error?: Failure}} Records
- * @typedef {Records & {versions: Versions, older?: boolean, wrong?: string}} Answer older: there are more, uncounted
+ * @typedef {{records: Line[], gaps?: Gap[], omitted?: number}} Records
+ * @typedef {Records & {refusals?: Records, error?: Failure, versions: Versions, older?: boolean, wrong?: string}} Answer
+ *   older: there are more, uncounted
  */
 
-// recordsOf returns the last records about a scope, the newest first. A v3 key that is missing may
-// have been meant as a directory.
-/** @type {(api: Api, scope: Scope, options: Options) => Promise<Records>} */
-async function recordsOf(api, scope, { missing, last, refusal, signal }) {
+// recordsOf returns the last changes or refusals in a scope, the newest first. A v3 key that is missing
+// may have been meant as a directory.
+/** @type {(api: Api, scope: Scope, options: Options, refused: boolean) => Promise<Records>} */
+async function recordsOf(api, scope, { missing, last, refusal, signal }, refused) {
   if (refusal) throw refusal; // a refused password counts as a guess
   // The server knows directories, not prefixes, and takes "/" for all keys. So it may tell more.
   const key = scope.prefix ? scope.key.replace(/[^/]*$/, '') || '/' : scope.key;
   const recursive = api.version === 'v2' || !!scope.prefix || missing;
-  const query = `key=${forURL(key)}&api=${api.version}&recursive=${recursive}&last=${last}`;
+  const query = `key=${forURL(key)}&api=${api.version}&recursive=${recursive}&refused=${refused}&last=${refused ? maxLines : last}`;
   const { records, ...rest } = await askAsRoot(api, '/v2/history?' + query, signal);
   /** @param {Line} line */
-  const belongs = (line) => !scope.prefix || line.rangeEnd || covers(api, scope, { key: toBytes(line.key, line.key64) });
+  const belongs = (line) => (line.action === 'refused') === refused // a member of 1.15.0 sends both kinds
+    && (!scope.prefix || !line.key || line.rangeEnd || covers(api, scope, { key: toBytes(line.key, line.key64) }));
   return { ...rest, records: (records ?? []).filter(belongs).reverse() };
 }
 
@@ -38,9 +41,11 @@ const unrecorded = (action, key, { modifiedIndex: index, dir }) => (
 export async function* historyOf(api, name, options) {
   const { dir, last, signal } = options;
   const scope = scopeOf(api, name);
-  /** @type {[Records, Change[] | undefined]} */
+  /** @type {[Omit<Answer, 'versions'>, Change[] | undefined]} */
   const [found, events = []] = await Promise.all([
-    recordsOf(api, scope, options).catch((error) => ({ records: [], error })),
+    recordsOf(api, scope, options, false)
+      .then(async (changes) => ({ ...changes, refusals: await recordsOf(api, scope, options, true) }))
+      .catch((error) => ({ records: [], error })),
     api.remembered?.(name, dir, signal).catch(() => []),
   ]);
   const answer = { ...found, versions: new Versions(api, events, signal) };
@@ -52,7 +57,7 @@ export async function* historyOf(api, name, options) {
   try {
     for (let left = last / linesPerRead; ; left--) {
       if (answer.records.length) yield answer;
-      const oldest = answer.records.findLast((line) => line.index)?.index ?? Infinity;
+      const oldest = answer.records.at(-1)?.index ?? Infinity;
       const node = await answer.versions.before(scope.key, oldest);
       if (!node || node.dir || !left) return yield { ...answer, older: !!node && !node.dir };
       answer.records = [...answer.records, unrecorded('set', scope.key, node)];

@@ -1,19 +1,21 @@
 // The lines of a history as a table.
 import { html } from 'preact';
+import { mayChange } from '../api.js';
 import { readable, toBytes, visible } from '../escapes.js';
 import { useMemo } from '../memo.js';
 import { actions, keyCount } from '../text.js';
 import { changedBy, choices, covers, nameOf, titleOf } from '../undo/scopes.js';
-import { Address, User } from './common.js';
+import { Address, User, timeOf } from './common.js';
 import { Value } from './value.js';
 
 // ofTimedKeys are the actions that only happen to keys that an undo leaves alone.
 const ofTimedKeys = ['expire', 'refresh', 'revoke', 'lease-end'];
-export const removals = ['delete', 'compareAndDelete', 'expire', 'revoke', 'lease-end'];
+const maxRefusals = 20; // rows
+const removals = ['delete', 'compareAndDelete', 'expire', 'revoke', 'lease-end'];
 
 /** @param {Line} line */
 function changeOf({ action, request = '', recursive, rangeEnd, count = 0 }) {
-  if (action === 'refused') return `${request} refused`;
+  if (action === 'refused') return count ? `${count} more refused, for any key` : `${request} refused`;
   const word = actions[action] ?? action;
   if (rangeEnd) return `${word} ${keyCount(count)}`;
   return recursive ? `directory ${word}` : word;
@@ -27,29 +29,34 @@ function rangeOf({ key, key64, rangeEnd, rangeEnd64, truncated }) {
   return `from ${start} up to ${rangeEnd === '\0' ? 'the end' : readable(toBytes(rangeEnd, rangeEnd64))}`;
 }
 
-/** @param {string} time */
-function timeOf(time) {
-  const date = new Date(time);
-  return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
-}
-
 /**
  * @typedef {Pick<import('./value.js').Props, 'api' | 'versions' | 'use'> &
- *   {lines: Line[], shown: Scope, undo: false | ((line: Line) => void)}} Props
+ *   {label: string, lines: Line[], shown: Scope, undo: false | ((line: Line) => void)}} Props
  */
 
 /** @param {Props} props */
-export const Lines = (props) => useMemo(() => tableOf(props), [props.lines, !props.use]);
+export const Lines = (props) => useMemo(() => tableOf(props), [props.lines, !props.use, !props.undo]);
+
+// Refusals are apart from the changes, which a single client could otherwise push out of sight. The
+// server only counts a client's refusals beyond 100 a minute, without their keys.
+/** @param {import('./history.js').Records & Pick<Props, 'api' | 'shown'>} props */
+export function Refusals({ records, omitted, ...rest }) {
+  const here = records.filter((line) => !line.count).length;
+  const anywhere = records.reduce((sum, line) => sum + (line.count ?? 0), 0);
+  return records.length > 0 && html`
+    <details><summary>Refused requests: ${!!omitted && 'at least '}${here}${anywhere > 0 && `, and ${anywhere} more for any key`}</summary>
+      <${Lines} label="Latest refusals" lines=${records.slice(0, maxRefusals)} ...${rest} /></details>`;
+}
 
 /** @param {Props} props */
 function tableOf(props) {
-  const { api, lines, shown, undo } = props;
+  const { api, label, lines, shown, undo } = props;
   const scopes = lines.map((line) => choices(api, line, shown)[0]);
   /** @param {number} i @returns {number} the index of the next change of the same key */
-  const nextOf = (i) => lines.findLast((line, j) => j < i && line.index && covers(api, scopes[j], scopes[i]))?.index ?? Infinity;
+  const nextOf = (i) => lines.findLast((line, j) => j < i && covers(api, scopes[j], scopes[i]))?.index ?? Infinity;
   const recorded = lines.some((line) => line.time);
   return html`
-    <table class="changes" aria-label="History">
+    <table class="changes" aria-label=${label}>
       <thead><tr><th>when</th>${recorded && html`<th>who</th>`}<th>change</th>${undo && html`<td></td>`}</tr></thead>
       <tbody>${lines.map((line, i) => html`
         <${Row} key=${`${line.index} ${line.time} ${line.key}`} ...${props} line=${line} narrow=${scopes[i]}
@@ -64,8 +71,8 @@ function Row({ api, line, shown, narrow, next, recorded, versions, undo, use }) 
   const name = scope && nameOf(api, scope);
   const title = scope ? titleOf(scope) : rangeOf(line);
   const change = visible(changeOf(line));
-  const undoable = line.index > 0 && !ofTimedKeys.includes(line.action);
-  const named = title !== titleOf(shown) || line.recursive || line.rangeEnd;
+  const undoable = !ofTimedKeys.includes(line.action) && mayChange(api, nameOf(api, narrow));
+  const named = line.key && (title !== titleOf(shown) || line.recursive || line.rangeEnd);
   const hasValue = line.index > 0 && !narrow.prefix && !(line.recursive && narrow.key === scope?.key);
   return html`<tr>
     <td class="time">${line.time && html`<time datetime=${line.time} title=${line.time}>${timeOf(line.time)}</time>`}

@@ -1,6 +1,7 @@
 // The recent warnings of all members, in the order of time.
 import { html, useState } from 'preact';
 import { visible } from '../escapes.js';
+import { timeOf } from './common.js';
 import { useTop } from './top.js';
 
 const pause = 10000; // ms
@@ -42,12 +43,6 @@ function Timeline({ api, period }) {
     ${shown.length < lines.length && html`<button onClick=${() => setWhole(true)}>
       ${shown.length ? `Show all ${lines.length} lines` : 'Show starts and elections'}</button>`}
     ${top.gaps?.map(({ message }) => remark(`Incomplete: ${message}.`))}`;
-}
-
-/** @param {string} text */
-function timeOf(text) {
-  const time = new Date(text);
-  return time.toDateString() === new Date().toDateString() ? time.toLocaleTimeString() : time.toLocaleString();
 }
 
 // A member logs only some of the lines that clients cause, so their count is a lower bound.

@@ -3,19 +3,18 @@ import { html, useLayoutEffect, useState } from 'preact';
 import { now, unwritable } from '../api.js';
 import { Dialog } from '../dialogs.js';
 import { readable, toName, visible } from '../escapes.js';
+import { useCurrent } from '../live.js';
 import { isAbort } from '../outcome.js';
 import { apply } from './apply.js';
-import { TooLarge } from './limits.js';
+import { TooLarge, checkSize } from './limits.js';
 import { moment } from './past.js';
 import { planOf } from './plan.js';
 import { Preview, changeCount, outcomeOf } from './preview.js';
-import { renameOf } from './rename.js';
-import { commandFor, scopeOf, titleOf } from './scopes.js';
+import { changedBy, commandFor, covers, joined, scopeOf, titleOf } from './scopes.js';
 
 /**
- * @typedef {{scopes: Scope[], before: number, when: string, written?: string}} Target when is before in
- *   words, and written is the key that the change at before has written
- * @typedef {{steps: Step[], kept: number, sharedSince: number, index: number}} Planned index is that of the present
+ * @typedef {{scopes: Scope[], before: number, when: string, line?: Line}} Target when is before in
+ *   words, and line is the change at before
  * @typedef {{scope: Scope, text: string, complete: boolean, back: Target | null}} Outcome back undoes the undo
  */
 
@@ -28,60 +27,55 @@ async function checkRights(api, steps) {
   if (barred) throw new Error(`You may not change ${readable(steps[keys.indexOf(barred)].key)}.`);
 }
 
-// planFor compares a scope before an index or revision with how it is now.
-/** @type {(api: Api, scope: Scope, before: number, signal: AbortSignal) => Promise<Planned>} */
-async function planFor(api, { renamedTo, ...scope }, before, signal) {
-  const { then, now } = await (await api.loadUndo()).read(scope, before - 1, signal);
-  const plan = { ...planOf(then, now), index: now.index, lacksHidden: now.lacksHidden };
-  if (!renamedTo) return plan;
-  const other = await planFor(api, { key: renamedTo }, before, signal);
+// planFor compares a scope before an index or revision with how it is now, at the plan's index.
+/** @param {Api} api @param {Scope} scope @param {number} before @param {AbortSignal} signal */
+async function planFor(api, { also, ...first }, before, signal) {
+  const { read, emptiedBy } = await api.loadUndo();
+  /** @type {(ReturnType<typeof planOf> & {then: Snapshot, now: Snapshot})[]} */
+  const plans = [];
+  let bytes = 0;
+  for (const part of [first, ...also ?? []]) {
+    const { then, now } = await read(part, before - 1, signal);
+    if (also) checkSize({ bytes: bytes += JSON.stringify([then.nodes, now.nodes]).length });
+    plans.push({ ...planOf(then, now), then, now });
+  }
+  const [{ then, now }] = plans;
+  const steps = plans.flatMap((plan) => plan.steps);
+  if (also && emptiedBy) steps.push(...await emptiedBy(api, steps, then.index, signal));
+  await checkRights(api, steps);
+  /** @param {'then' | 'now'} state a renamed key has a name in each, and counts once */
+  const keptIn = (state) => plans.reduce((sum, plan) => sum + (plan[state].nodes.length && plan.kept), 0);
   return {
-    ...other, steps: [...other.steps, ...plan.steps], kept: other.kept + plan.kept, sharedSince: other.sharedSince + plan.sharedSince,
+    steps: steps.sort((a, b) => Number(!!a.then) - Number(!!b.then)), kept: Math.max(keptIn('then'), keptIn('now')),
+    sharedSince: plans.reduce((sum, plan) => sum + plan.sharedSince, 0), index: now.index, lacksHidden: now.lacksHidden,
   };
 }
 
-// useRename returns the scope of both names if a target is half of a rename, and null if it is not or
-// that cannot be found out. It returns undefined until it knows.
-/** @param {Api} api @param {string | undefined} written @param {number} index */
-function useRename(api, written, index) {
-  const [rename, setRename] = useState(/** @type {Scope | null | undefined} */ (written ? undefined : null));
-  useLayoutEffect(() => {
-    const abort = new AbortController();
-    if (written) renameOf(api, written, index, abort.signal).catch(() => null).then(setRename);
-    return () => abort.abort();
-  }, []);
-  return rename;
-}
-
-// usePlan returns the plan for a scope, once there is a scope and the user may make all steps.
-/** @param {Api} api @param {Scope | undefined} scope @param {number} before */
-function usePlan(api, scope, before) {
-  const [found, setFound] = useState(/** @type {{scope?: Scope, plan?: Planned, error?: Failure}} */ ({}));
-  useLayoutEffect(() => {
-    if (!scope) return undefined;
-    const abort = new AbortController();
-    planFor(api, scope, before, abort.signal)
-      .then((plan) => checkRights(api, plan.steps).then(() => ({ plan })))
-      .catch((error) => ({ error }))
-      .then((result) => abort.signal.aborted || setFound({ scope, ...result }));
-    return () => {
-      abort.abort();
-      setFound({});
-    };
-  }, [scope]);
-  return found.scope === scope ? found : {};
+// scopesFor widens each scope of a line to the line's whole transaction, if that has changed other keys too.
+/** @type {(api: Api, target: Target, signal: AbortSignal) => Promise<{scopes: Scope[], widened?: boolean}>} */
+async function scopesFor(api, { scopes, line }, signal) {
+  if (!line) return { scopes };
+  const own = changedBy(line);
+  const keys = await (await api.loadUndo()).changedAt(scopes[0], line.index, signal);
+  const others = [...new Set(keys)].map((key) => ({ key })).filter((other) => !own || !covers(api, own, other));
+  if (!others.length) return { scopes };
+  const wider = scopes.map((scope) => joined(api, scope, own ? [own, ...others] : others));
+  return { scopes: wider.filter((scope, i) => !i || titleOf(scope) !== titleOf(wider[0])), widened: true };
 }
 
 // Undo shows what it would change, and then writes that. Closing the dialog stops the writes.
 // report is called when the last one has ended.
 /** @param {Target & {api: Api, close(): void, report(outcome: Outcome): void}} props */
-export function Undo({ api, scopes: given, before, when, written, close, report }) {
-  const rename = useRename(api, written, before);
-  const [offered] = useState(given); // a new scope would begin a new comparison
-  const scopes = rename ? [rename, ...offered] : offered;
-  const [chosen, setScope] = useState(/** @type {Scope | null} */ (null));
-  const scope = chosen ?? scopes[0];
-  const { plan, error } = usePlan(api, rename === undefined ? undefined : scope, before);
+export function Undo({ api, close, report, ...target }) {
+  const { before, when } = target;
+  const found = useCurrent({ read: (signal) => scopesFor(api, target, signal) }, []);
+  const { scopes = [], widened } = found.answer ?? {};
+  const [choice, choose] = useState({ at: 0 }); // each click makes another object, and so a new plan
+  const scope = scopes[choice.at] ?? target.scopes[0];
+  /** @param {AbortSignal} signal */
+  const read = async (signal) => found.answer && { choice, plan: await planFor(api, scope, before, signal) };
+  const { answer, error = found.error } = useCurrent({ read, retry: 0 }, [found.answer, choice]);
+  const plan = answer?.choice === choice ? answer.plan : undefined;
   const [progress, setProgress] = useState(-1); // steps behind it, once it has begun
   const count = plan?.steps.length ?? 0;
 
@@ -115,8 +109,8 @@ export function Undo({ api, scopes: given, before, when, written, close, report 
       writes cancel=${writing ? 'Stop' : count || !plan && !error ? 'Cancel' : 'Close'}>
       <p tabindex="-1" autofocus>Put <strong><bdi>${titleOf(scope)}</bdi></strong> back as it was ${when}.
         ${' '}That also undoes all later changes there.</p>
-      ${rename && html`<p>That change was a rename of <bdi>${readable(rename.key)}</bdi>.</p>`}
-      ${scopes.length > 1 && html`<${Choice} scopes=${scopes} chosen=${scope} choose=${setScope} disabled=${writing} />`}
+      ${widened && html`<p>That change was part of a transaction, which is undone as a whole.</p>`}
+      ${scopes.length > 1 && html`<${Choice} scopes=${scopes} chosen=${scope} choose=${choose} disabled=${writing} />`}
       ${!plan && !error && html`<p role="status">Comparing…</p>`}
       ${error && html`<${Refusal} error=${error} ...${commandFor(api, scope, before)} />`}
       ${plan && html`<${Preview} api=${api} ...${plan} />`}
@@ -136,10 +130,10 @@ export async function wasRemoved(api, { name, index }, signal) {
 export const UndoRemoval = ({ name, ...props }) => html`
   <${Undo} ...${props} scopes=${[scopeOf(props.api, name)]} when="before you removed it" />`;
 
-/** @param {{scopes: Scope[], chosen: Scope, disabled: boolean, choose(scope: Scope): void}} props */
+/** @param {{scopes: Scope[], chosen: Scope, disabled: boolean, choose(choice: {at: number}): void}} props */
 const Choice = ({ scopes, chosen, disabled, choose }) => html`
-  <fieldset aria-label="What to put back" disabled=${disabled}>${scopes.map((scope) => html`
-    <label><input type="radio" name="scope" checked=${scope === chosen} onChange=${() => choose(scope)} />
+  <fieldset aria-label="What to put back" disabled=${disabled}>${scopes.map((scope, at) => html`
+    <label><input type="radio" name="scope" checked=${scope === chosen} onChange=${() => choose({ at })} />
       ${' '}<bdi>${titleOf(scope)}</bdi></label>`)}</fieldset>`;
 
 /** @param {{error: Failure, command: string, wider: boolean}} props */

@@ -5,7 +5,7 @@ import { toBytes } from '../escapes.js';
 import { hasDots } from '../names.js';
 import { checkSize } from './limits.js';
 
-/** @typedef {{index: number, expiresAbove?: boolean, shares?: string[], timed?: string[]}} Facts */
+/** @typedef {{index: number, expiresAbove?: boolean, shares?: string[], timed?: string[], next64?: string[]}} Facts */
 /** @typedef {{node?: KeyNode, past: Facts, errorCode?: number, cause?: string}} Answer */
 
 /** @param {string} why */

@@ -2,8 +2,8 @@
 // internal/cli/undo/plan_test.go holds this planner and that of the command line to the same cases.
 import { above, shares } from './past.js';
 
-/** @param {KeyNode[]} nodes */
-const byKey = (nodes) => new Map(nodes.map((node) => [node.key, node]));
+/** @type {<T extends {key: string}>(nodes: T[]) => Map<string, T>} */
+export const byKey = (nodes) => new Map(nodes.map((node) => [node.key, node]));
 
 /** @type {(a: KeyNode, b?: KeyNode) => boolean} */
 const sameKind = (a, b) => !!b && !a.dir === !b.dir;

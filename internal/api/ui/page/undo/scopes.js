@@ -2,6 +2,8 @@
 import { forShell, readable, toBytes, toName } from '../escapes.js';
 import { dirOf, end, isDir, prefixOf } from '../v3/names.js';
 
+const maxParts = 128; // of a scope, each of which is read by itself: the default of --max-txn-ops
+
 // scopeOf is the scope of a key or directory that the page shows.
 /** @type {(api: Api, name: string) => Scope} */
 export function scopeOf(api, name) {
@@ -39,9 +41,26 @@ export function choices(api, line, shown) {
   return covers(api, shown, changed) ? [shown] : [shown, changed];
 }
 
-/** @param {Scope} scope */
-export function titleOf({ key, prefix, renamedTo }) {
-  if (renamedTo) return `${readable(key)} and ${readable(renamedTo)}`;
+// around returns the nearest directory that has all of some scopes.
+/** @type {(api: Api, parts: Scope[]) => Scope} */
+function around(api, parts) {
+  let dir = parts[0].key.replace(/[^/]*$/, '');
+  while (!parts.every(({ key }) => key.startsWith(dir))) dir = dir.replace(/[^/]*\/$/, '');
+  return api.version === 'v2' ? { key: dir.slice(0, -1) || '/' } : { key: dir, prefix: true };
+}
+
+// joined returns a scope that also has some others, which are distinct. For too many, it is their directory.
+/** @type {(api: Api, scope: Scope, others: Scope[]) => Scope} */
+export function joined(api, scope, others) {
+  const all = [scope, ...others.filter((other) => !covers(api, scope, other))];
+  if (all.length > maxParts) return around(api, all);
+  const [first, ...also] = all.filter((part) => !all.some((other) => other !== part && covers(api, other, part)));
+  return also.length ? { ...first, also } : first;
+}
+
+/** @type {(scope: Scope) => string} */
+export function titleOf({ key, prefix, also }) {
+  if (also) return `${titleOf({ key, prefix })} and ${also.length > 1 ? `${also.length} more` : titleOf(also[0])}`;
   if (!prefix) return readable(key);
   return key ? readable(key) + '*' : 'everything';
 }
@@ -49,7 +68,8 @@ export function titleOf({ key, prefix, renamedTo }) {
 // commandFor returns the command that undoes a scope. The command line knows only directories, takes
 // "/" for all keys and cannot have a byte of 0, so for v3 keys it may be wider than the scope.
 /** @type {(api: Api, scope: Scope, before: number) => {command: string, wider: boolean}} */
-export function commandFor(api, { key, prefix }, before) {
+export function commandFor(api, scope, before) {
+  const { key, prefix } = scope.also ? around(api, [scope, ...scope.also]) : scope;
   const v3 = api.version === 'v3';
   const cut = prefix || key.includes('\0');
   const dir = (cut ? key.split('\0')[0].replace(/[^/]*$/, '') : key) || '/';
@@ -58,5 +78,5 @@ export function commandFor(api, { key, prefix }, before) {
   if (v3) words.push('--v3');
   if (dir.startsWith('-')) words.push('--');
   const covered = v3 && dir === '/' ? '' : dir;
-  return { command: [...words, dir].map(forShell).join(' '), wider: covered !== key || v3 && !prefix };
+  return { command: [...words, dir].map(forShell).join(' '), wider: !!scope.also || covered !== key || (v3 && !prefix) };
 }

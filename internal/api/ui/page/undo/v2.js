@@ -1,8 +1,9 @@
 // Undo for the v2 API. v3.js has functions of the same names.
 import {
-  asDir, codes, decode, keyURL, makeDir, opOn, permits, remove, request, session, transact, write as writeKey, written,
+  ApiError, asDir, codes, decode, keyURL, makeDir, opOn, permits, remove, request, session, transact, unwritable,
+  withHidden, write as writeKey, written,
 } from '../api.js';
-import { readable, toName } from '../escapes.js';
+import { readable, toBytes, toName } from '../escapes.js';
 import { checkSize } from './limits.js';
 import { above, nodeAt, treeAt } from './past.js';
 
@@ -34,26 +35,43 @@ export async function keyAt(key, index, signal) {
   return (await nodeAt(request, key, { limit: 1, index: index < Infinity ? index : undefined }, signal)).node ?? null;
 }
 
-// removedWith returns the keys that were removed by a transaction of two writes that has ended by creating a key
-// at an index, as far as the user may read them. It searches the directories above the key, the nearest first.
-/** @type {Undo['removedWith']} */
-export async function removedWith(key, index, signal) {
-  const { node, past } = await nodeAt(request, key, { limit: 1, values: false, index: index - 1 }, signal);
-  const isSecondWrite = past.index === index - 2; // there is no state between the writes of a transaction
-  if (node || !isSecondWrite || !await keyAt(key, index, signal)) return [];
-  const dirs = ['/', ...above(key)].filter((dir) => permits(session.grants, asDir(toName(dir))));
-  for (const dir of dirs.reverse()) {
-    const before = await treeAt({ request, session }, dir, { index: index - 1, values: false }, signal);
-    const after = await treeAt({ request, session }, dir, { index, values: false }, signal);
-    const remaining = new Set(filesOf(after));
-    const removed = filesOf(before).filter((name) => !remaining.has(name));
-    if (removed.length) return removed;
+// changedAt returns the keys of the transaction that has changed a scope at an index. It may return none for
+// a single write. The writes of a transaction have consecutive indexes, and there is no state between them.
+/** @type {Undo['changedAt']} */
+export async function changedAt({ key }, index, signal) {
+  /** @type {(path: string, query: Query) => Promise<import('./past.js').Facts>} */
+  const factsOf = async (path, query) => (await nodeAt(request, asDir(path), { values: false, ...query }, signal)).past;
+  const { index: before } = await factsOf(key, { limit: 1, index: index - 1 });
+  /** @param {number} count */
+  const hasWrites = async (count) => (await factsOf(key, { limit: 1, index: before + count })).index === before + count;
+  if (await hasWrites(1)) return [];
+  const keys = [];
+  for (const root of session.roots) {
+    const query = root.kind === 'key' ? { limit: 1 } : { recursive: true, countKeys: true };
+    const { answer } = await withHidden((hidden) => factsOf(toBytes(root.key), { ...query, hidden, index: before, next: true }));
+    keys.push(...answer.next64 ?? []);
   }
-  return [];
+  if (!keys.length || !await hasWrites(keys.length)) throw new ApiError(401, {}); // the user cannot see them all
+  return keys.map(atob);
 }
 
-/** @param {Snapshot} state */
-const filesOf = ({ nodes }) => nodes.filter((node) => !node.dir).map((node) => node.key);
+// emptiedBy returns the removals of the directories that were made after an index, and that steps leave empty.
+/** @type {Required<Undo>['emptiedBy']} */
+export async function emptiedBy(api, steps, index, signal) {
+  const gone = new Set(steps.filter((step) => !step.then).map(({ key }) => key));
+  const filled = new Set(steps.filter((step) => step.then).flatMap(({ key }) => above(key)));
+  const removals = [];
+  for (const key of [...new Set([...gone].flatMap(above))].sort().reverse()) {
+    const path = toName(key) + '/';
+    if (gone.has(key) || filled.has(key) || !permits(session.grants, path) || await unwritable(api, [path])) continue;
+    const { answer: { node } } = await withHidden((hidden) => (
+      nodeAt(request, key + '/', { values: false, limit: gone.size + 1, quorum: true, hidden }, signal)));
+    if (!node?.createdIndex || node.createdIndex <= index || !node.nodes?.every((one) => gone.has(toBytes(one.key, one.key64)))) continue;
+    gone.add(key);
+    removals.push({ key, now: node });
+  }
+  return removals;
+}
 
 // exists reports whether a scope had any keys at an index.
 /** @type {Undo['exists']} */

@@ -1,5 +1,4 @@
 // Undo for the v3 API. v2.js describes the exported functions.
-import { removed, rootOf } from '../api.js';
 import { forURL } from '../escapes.js';
 import { decode, nodeOf, probe, request, session, transact, watch } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
@@ -30,15 +29,15 @@ export async function keyAt(key, revision, signal) {
   return (await keysAt({ key }, revision < Infinity ? revision : undefined, signal)).nodes[0] ?? null;
 }
 
-// removedWith reads the events of the revision, in the part of the user's tree that has the key.
-/** @type {Undo['removedWith']} */
-export async function removedWith(key, revision, signal) {
-  const root = rootOf({ names, roots: session.roots }, key);
-  if (!root || await exists({ key }, revision - 1, signal)) return [];
+// changedAt reads the events of the revision, in each part of the user's tree.
+/** @type {Undo['changedAt']} */
+export async function changedAt(_, revision, signal) {
   const keys = [];
-  for await (const event of watch({ tree: { index: revision - 1, roots: [root] }, signal, begun() {} })) {
-    if (!event.node || event.node.modifiedIndex !== revision) break;
-    if (removed(event)) keys.push(event.node.key);
+  for (const root of session.roots) {
+    for await (const { node } of watch({ tree: { index: revision - 1, roots: [root] }, signal, begun() {}, asksProgress: true })) {
+      if (node?.modifiedIndex !== revision) break;
+      keys.push(node.key);
+    }
   }
   return keys;
 }

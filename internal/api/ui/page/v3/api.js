@@ -297,16 +297,17 @@ const rangeOf = (name) => (
 
 // watch yields each change from a revision on, and calls begun when the server has taken the request.
 // With several directories it does not tell how far it has come, because one may be ahead of another.
+// With asksProgress, it tells that as soon as it has caught up.
 /** @type {Api['watch']} */
-export async function* watch({ tree, signal, begun }) {
+export async function* watch({ tree, signal, begun, asksProgress }) {
   const alone = tree.roots.length === 1;
   const body = tree.roots.map(({ key }) => JSON.stringify({
     create_request: { ...rangeOf(key), start_revision: tree.index + 1, progress_notify: true },
-  })).join('');
+  })).join('') + (asksProgress ? '{"progress_request":{}}' : '');
   const response = await post('watch', { body, signal });
   for await (const { error, result } of lines(response)) {
     if (error) throw refusal(error.http_code, error);
-    if (result.compact_revision) throw refusal(400, { message: 'changes were missed' }, codes.historyCleared);
+    if (result.compact_revision) throw refusal(400, { message: 'No state that old is kept: it has been compacted.' }, codes.historyCleared);
     if (result.canceled) throw refusal(403, { message: result.cancel_reason });
     if (result.created) begun(result.header.cluster_id, Number(result.header.revision));
     const events = (result.events ?? []).map(eventOf);

@@ -90,7 +90,7 @@ export const ofShare = (path) => dirOf(toBytes(path + '/'));
 /** @type {Rename} */
 export const inside = (dir) => dir;
 /** @type {Names['isBelow']} */
-export const isBelow = (key, dir) => key !== '' && key.startsWith(prefixOf(dir));
+export const isBelow = (key, dir) => key !== '' && isDir(dir) && key.startsWith(prefixOf(dir));
 /** @type {Names['within']} */
 export const within = (key, dir) => title(key.slice(dir.lastIndexOf('/') + 1)) || '(no name)';
 /** @type {Names['endsWith']} */
