@@ -67,6 +67,21 @@ async function aTTLWithAnExponent({ dialog, show, click, sees }) {
 }
 
 /** @param {Actor} actor */
+async function aTTLAfterASave({ dialog, value, other, show, shows, click, sees }) {
+  await other.write('/saved', 'old');
+  await show('/saved');
+  await shows('old');
+  await value.fill('new');
+  await click('Save');
+  await sees('Saved.');
+  await click('Set TTL');
+  await dialog.getByLabel('Expires after').fill('9000');
+  await click(/^Set$/);
+  await sees('The TTL was changed.');
+  assert.equal(await other.read('/saved'), 'new');
+}
+
+/** @param {Actor} actor */
 async function lineEndsOfAnEarlierValue({ page, rows, other, show, shows, unfold, click, sees }) {
   for (const [key, earlier, current] of [['/dos', 'a\r\nb\r\n', 'a\nb\n'], ['/unix', 'a\nb\n', 'c\r\n']]) {
     await other.write(key, earlier);
@@ -134,5 +149,5 @@ async function manualWithoutItsSlash({ page, url }) {
   assert.equal((await page.request.get(url + '/ui/manual/images/ui.png')).headers()['content-type'], 'image/png');
 }
 
-runCases([proposedTime, twoRequestsAreNoRename, aLongTransaction, aTTLWithAnExponent, lineEndsOfAnEarlierValue],
+runCases([proposedTime, twoRequestsAreNoRename, aLongTransaction, aTTLWithAnExponent, aTTLAfterASave, lineEndsOfAnEarlierValue],
   [renameAndTheTTLOfADirectory, hiddenNames, copyOfAnEmptyDirectory, manualWithoutItsSlash]);

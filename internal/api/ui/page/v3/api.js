@@ -195,8 +195,8 @@ async function revokeUnused(ID) {
 
 // setTTL leaves the old lease alone, because other keys may have it too.
 /** @type {Api['setTTL']} */
-export const setTTL = ({ key, value64, modifiedIndex }, ttl, signal) => (
-  putWithLease(key, modifiedIndex, { key: btoa(key), value: value64 }, ttl, signal));
+export const setTTL = ({ key, bytes, modifiedIndex }, ttl, signal) => (
+  putWithLease(key, modifiedIndex, { key: btoa(key), value: base64(bytes) }, ttl, signal));
 
 /** @type {Api['rename']} */
 export async function rename({ key, value64: value, lease, modifiedIndex }, to, signal) {
