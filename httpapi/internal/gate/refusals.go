@@ -84,8 +84,11 @@ func isRepeatable(r *http.Request) bool {
 	})
 }
 
-// probedPaths are tried by `pando status` on any server. A line about them would hide a real v2 client.
-var probedPaths = map[string]bool{"/v2/members": true, "/v2/stats/self": true, "/v2/auth/enable": true}
+// probedPaths are tried by `pando status` and `pando migrate status` on any server. A line about them
+// would hide a real v2 client.
+var probedPaths = map[string]bool{
+	"/v2/members": true, "/v2/stats/self": true, "/v2/auth/enable": true, "/v2/keys/pando-migrate-status": true,
+}
 
 // NotServed answers a request while the v2 API is off.
 func (g *Gate) NotServed(w http.ResponseWriter, r *http.Request) {

@@ -15,7 +15,7 @@ import (
 	"pando/test/harness/must"
 )
 
-// trio is three stores, a, b and c, to which a test applies writes as a log would. a stands for etcd.
+// trio is three stores, a, b and c, to which a test applies writes as a log would.
 type trio struct {
 	stores  []*apitest.Rig
 	sources []Source
@@ -43,7 +43,7 @@ func newTrio(t *testing.T) *trio {
 		c, err := client.New(client.Config{Endpoints: []string{port.URL}})
 		must.Succeed(t, err)
 		all.stores = append(all.stores, own)
-		all.sources = append(all.sources, Source{Name: name, Etcd: name == "a", Client: c})
+		all.sources = append(all.sources, Source{Name: name, Client: c})
 	}
 	all.write("PUT /d/k?value=1")
 	return all
@@ -104,7 +104,7 @@ func TestWritesBetweenListingsAreNoDifference(t *testing.T) {
 		all.write(fmt.Sprint("DELETE /new", n-1))
 		return asked
 	}
-	if got := fmt.Sprint(Compare(t.Context(), all.sources)); got != "{[a b c] 2 [] []}" {
+	if got := fmt.Sprint(Compare(t.Context(), all.sources)); got != "{[a b c] 2 [] [] true}" {
 		t.Error(got)
 	}
 }
@@ -118,10 +118,10 @@ func TestUnreadMembersNeverAgree(t *testing.T) {
 		unread   string
 	}{
 		"a refusal":              {2, protected, "a and c", "{b listing all keys needs the password"},
-		"a refusal by etcd":      {1, protected, "", "{c there is no listing of etcd"},
+		"a refusal by etcd":      {1, protected, "b and c", "{a listing all keys needs the password"},
 		"a restart":              {3, outdated, "a and b", "{c the member has restarted"},
 		"the second visit fails": {4, outdated, "b and c", "{a the member has restarted"},
-		"too many keys":          {3, nil, "", "{b late}"},
+		"too many keys":          {3, nil, "", "{b late"},
 	} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		all := newTrio(t)

@@ -29,6 +29,7 @@ const (
 	alarm
 	otherV2Keys
 	otherV3Keys
+	v2Off     // the only member that runs its program has no --enable-v2
 	passwords // somebody has enabled v3 authentication there
 )
 
@@ -73,6 +74,8 @@ var moves = map[string]move{
 	"an alarm":                   {etcd: "3.4", pandos: 1, fault: alarm, member: "m2", obstacle: "alarm list"},
 	"other v2 keys":              {etcd: "3.4", pandos: 1, fault: otherV2Keys, member: "m2", obstacle: "other v2 keys", exit: 5},
 	"other v3 keys":              {etcd: "3.4", pandos: 1, fault: otherV3Keys, member: "m2", obstacle: "v3 keys DIFFER"},
+	"v2 is off at a Pando":       {etcd: "3.4", pandos: 1, fault: v2Off, member: "m0", obstacle: "--enable-v2"},
+	"v2 is off at the only etcd": {etcd: "3.4", pandos: 2, fault: v2Off, member: "m2", obstacle: "--enable-v2"},
 	"passwords":                  {etcd: "3.3", pandos: 1, fault: passwords, member: "m2", obstacle: "v3 authentication"},
 	"passwords at the last etcd": {etcd: "3.3", pandos: 2, fault: passwords},
 

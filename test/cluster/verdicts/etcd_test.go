@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -158,6 +159,12 @@ func (g *rig) inflict() {
 		must.Succeed(t, os.WriteFile(file, bytes.ReplaceAll(must.Read(t, file), []byte("right-value"), []byte("wrong-value")), 0o600))
 		last.Start()
 		g.replace(g.newPando, g.first) // which compares at its start
+	case v2Off:
+		last.MustPut("/k", "1")
+		odd := g.Members()[slices.IndexFunc(g.Members(), func(m *cluster.Member) bool { return m.Name == g.member })]
+		odd.Stop()
+		odd.Launch("--enable-v2=false")
+		server.Until(t, "the health of "+odd.Name, odd.Healthy)
 	case passwords:
 		g.etcdctl("user add root:secret", "user grant-role root root", "auth enable")
 	}

@@ -106,6 +106,41 @@ func TestFinishNamesAMemberThatHasNotMoved(t *testing.T) {
 	clitest.Says(t, 0, clitest.At(endpoint, "migrate finish"), "m2 runs an etcd that is kept out", "Do not continue")
 }
 
+// Without keys, a member whose v2 API is off loses nothing. Any other failure may hide a difference.
+func TestStatusApprovesOnlyWhatItHasCompared(t *testing.T) {
+	respond := func(status int, body string) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Etcd-Index", "9")
+			w.WriteHeader(status)
+			fmt.Fprint(w, body)
+		}
+	}
+	empty := respond(http.StatusOK, `{"action":"get","node":{"dir":true}}`)
+	denied := respond(http.StatusUnauthorized, `{"errorCode":110,"message":"The request requires user authentication"}`)
+	hangs := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	for name, c := range map[string]struct {
+		pando, etcd http.HandlerFunc
+		flags, says string
+		exit        int
+	}{
+		"v2 is off everywhere": {http.NotFound, http.NotFound, "", "can be exchanged", 0},
+		"no v2 keys":           {http.NotFound, empty, "", "can be exchanged", 0},
+		"no rights":            {denied, denied, "", "--username root", 4},
+		"no time":              {empty, hangs, " --total-timeout 2s", "", 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			endpoint := startWrappedStubs(t, move{etcd: "3.4", pandos: 1}, func(s *stub) http.Handler {
+				mux := http.NewServeMux()
+				mux.Handle("/", s.routes())
+				mux.Handle("/v2/keys/", []http.HandlerFunc{c.pando, c.etcd, c.etcd}[s.number])
+				return mux
+			})
+			clitest.Says(t, c.exit, clitest.At(endpoint, "migrate status"+c.flags), c.says)
+		})
+	}
+}
+
 func (m move) stubPeerURL() string { return server.Scheme(m.peerTLS != nil) + "localhost:2380" }
 
 // stub responds on a client port as one member of a cluster in that state does. Its ID is its number plus 1.
@@ -181,6 +216,9 @@ func (s *stub) routes() http.Handler {
 			w.Header().Set("X-Etcd-Index", "9")
 			_ = json.NewEncoder(w).Encode(body) // the command reports a broken response
 		})
+	}
+	if s.fault == v2Off && s.members[s.number].Name == s.member {
+		mux.HandleFunc("GET /v2/keys/{key}", http.NotFound)
 	}
 	mux.HandleFunc("DELETE /v2/migration", func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(s.migration())
