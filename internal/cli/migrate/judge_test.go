@@ -141,7 +141,6 @@ func TestOldEtcdGetsNoAdviceForLaterVersions(t *testing.T) {
 
 func TestDifferencesDependOnTheVersion(t *testing.T) {
 	for text, c := range map[string]struct{ with, without string }{
-		"/version":        {"2.3.8", "3.1.16"},
 		"`;`":             {"2.3.8 3.3.27 3.4.22 3.5.6", "3.4.23 3.5.7 3.6.0"},
 		"SHA-1":           {"2.3.8 3.4.24 3.5.7", "3.4.25 3.5.8"},
 		"negative serial": {"3.1.16 3.4.35 3.5.18", "3.4.36 3.5.19"},

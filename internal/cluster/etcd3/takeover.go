@@ -13,7 +13,7 @@ import (
 	"pando/store/compat"
 )
 
-// This file keeps in force what etcd 3 enforced, from the start of a member that has taken its place
+// This file keeps in force what etcd enforced, from the start of a member that has taken its place
 // until the log has a record of it (see access.Restriction). It also records the restrictions with
 // which a new cluster begins.
 
@@ -94,7 +94,8 @@ func (t *Restrictions) Persist(ctx context.Context) bool {
 		}
 	}
 	t.defaults = nil
-	if !t.pending {
+	// A member that joins etcd 2.3 takes nothing over, but its cluster moves all the same.
+	if !t.pending && access.OfEtcd2(t.Member.View()) == nil {
 		return true
 	}
 	for t.Member.ReadBarrier(ctx) != nil {

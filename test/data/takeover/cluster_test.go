@@ -83,8 +83,12 @@ func TestClusterOf238(t *testing.T) {
 	for round := range 2 {
 		launchAll(t, members)
 		index += uint64(len(members)) // each publishes once
+		if round == 0 {
+			index += recordsOfTheMove(t, members, index)
+		}
 		for _, m := range members {
 			content.WaitFor(t, m.Endpoint, index)
+			checkClosed(t, m.Server)
 			checkTree(t, m.Server, m.left, index)
 			checkHidden(t, m.Server, m.left)
 			checkHistory(t, m.Server, m.left)
@@ -108,6 +112,20 @@ func TestClusterOf238(t *testing.T) {
 			m.Kill()
 		}
 	}
+}
+
+// recordsOfTheMove counts the writes beyond an index once all members have published. Each member may have
+// found the record missing that keeps v3 closed.
+func recordsOfTheMove(t *testing.T, members []*member, index uint64) uint64 {
+	t.Helper()
+	for _, m := range members {
+		m.AwaitLog(t, "etcdserver: published")
+	}
+	records := server.Do(t, members[0].Endpoint, http.MethodGet, keys.Path("/", "quorum", "true")).Index - index
+	if records < 1 || records > uint64(len(members)) {
+		t.Fatalf("the move has taken %d more indexes", records)
+	}
+	return records
 }
 
 // Whichever members are killed in the middle of their start, and however often, nothing that was recorded is lost and

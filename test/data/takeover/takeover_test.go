@@ -42,10 +42,13 @@ func start(t *testing.T, v fixtures.Variant) *server.Server {
 func TestLoneMembers(t *testing.T) {
 	need.Long(t)
 	lone := func(name string) bool { return name == "nosnap" || name == "snap" || name == "torn" }
-	each(t, lone, func(t *testing.T, v fixtures.Variant, _ string) {
+	each(t, lone, func(t *testing.T, v fixtures.Variant, archive string) {
 		index := v.Index(t).Etcd + 1
 		if v.Name == "torn" {
 			index = v.Index(t).Etcd // recorded behind a start
+		}
+		if archive == fixtures.Etcd238 {
+			index++ // the record that keeps v3 closed
 		}
 		s := start(t, v)
 		checkTree(t, s, v, index)
