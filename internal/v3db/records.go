@@ -17,7 +17,7 @@ import (
 // records is the bucket that says what entries did to the v2 side, by their index. A start replays
 // the v2 side from a snapshot, and the database, which is further ahead, cannot carry out those
 // entries again. Each member drops records when its own snapshots allow it, so the bucket differs
-// between members. etcd ignores it.
+// between members. etcd ignores it. The record of a refused end of a share is a key: see FirstLeased.
 //
 // The last record that was dropped stays as an empty one, which shows how far records are missing.
 type records struct{}
@@ -51,8 +51,8 @@ func (l *recordLog) keep(index uint64, record []byte) {
 	}
 }
 
-// replay repeats on the v2 side an entry whose effect the database has already.
-func (l *recordLog) replay(index, term uint64) error {
+// find returns a copy of an entry's record, or nil.
+func (l *recordLog) find(index uint64) []byte {
 	tx := l.file.backend().ReadTx()
 	tx.RLock()
 	defer tx.RUnlock() // the record is a part of the mapped file
@@ -60,7 +60,16 @@ func (l *recordLog) replay(index, term uint64) error {
 	if len(found) == 0 {
 		return nil
 	}
-	if err := l.sharing.Again(index, term, found[0]); err != nil {
+	return slices.Clone(found[0])
+}
+
+// replay repeats on the v2 side an entry whose effect the database has already.
+func (l *recordLog) replay(index, term uint64) error {
+	record := l.find(index)
+	if record == nil {
+		return nil
+	}
+	if err := l.sharing.Again(index, term, record); err != nil {
 		return err
 	}
 	l.sharing.Publish(index, term) // or the events of the whole log would wait in memory

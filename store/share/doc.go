@@ -31,6 +31,6 @@
 //	record.go   how such changes are recorded and replayed
 //	begin.go    beginning a share in one entry
 //	steps.go    beginning one in steps
-//	end.go      ending one
+//	end.go      ending one, unless a key would lose its expiry
 //	pending.go  what other writes mean meanwhile
 package share

@@ -42,7 +42,7 @@ func watchBesideTheEndOfAShare(t *testing.T, m *moments.Moment) {
 	applyAt(t, d, 8, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("/s/k"), Value: []byte("secret")}})
 
 	m.Change = func() {
-		_, deletions := sharing.EndKeeping(9, 1, share.EndsKeeping("/s", share.KeepV2))
+		_, deletions := sharing.EndKeeping(9, 1, share.EndsGuarded("/s", share.KeepV2))
 		v2.NoteRemovedInV3("/s", d.RevisionWithout("/s"))
 		must.Succeed(t, d.Mirror(9, 1, deletions, nil))
 	}

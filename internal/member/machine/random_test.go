@@ -109,7 +109,9 @@ func (l *testLog) random(random *rand.Rand) {
 	case 12:
 		l.v2(share.Begins(pick("/s", "/t"), pick("", share.KeepV2, share.KeepV3)))
 	case 13:
-		l.v2(share.Ends(pick("/s", "/t", "/t")))
+		end := share.EndsGuarded(pick("/s", "/t", "/t"), pick("", "", share.KeepV2, share.KeepV3))
+		end.Val = pick(end.Val, end.Val, share.Ends("").Val) // as in the log of an earlier release
+		l.v2(end)
 	case 14, 15:
 		l.v2(share.BeginsInSteps(pick("/s", "/t", "/t"), pick("", share.KeepV2, share.KeepV3)))
 	default:

@@ -107,8 +107,8 @@ func TestCopyWithFormerShares(t *testing.T) {
 		ends    []string
 	}{
 		{"ended by etcd", etcdStarts, named, []string{"/s"}},
-		{"v2's copy removed", share.EndsKeeping("/s", share.KeepV3), named, nil},
-		{"v3's copy removed", share.EndsKeeping("/s", share.KeepV2), "", nil},
+		{"v2's copy removed", share.EndsGuarded("/s", share.KeepV3), named, nil},
+		{"v3's copy removed", share.EndsGuarded("/s", share.KeepV2), "", nil},
 		{"both copies kept", share.Ends("/s"), "", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {

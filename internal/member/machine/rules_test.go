@@ -17,6 +17,7 @@ func TestChangesRules(t *testing.T) {
 			{Method: store.MethodDelete, Path: "/2/roles/guest"},
 			{Method: store.MethodSync, Path: "/2/"}, // the empty fence that a leader of 1.11.0 appends
 			share.Begins("/s", ""), share.BeginsInSteps("/s", ""), share.Ends("/s"),
+			share.EndsGuarded("/s", ""), share.EndsGuarded("/s", share.KeepV2),
 		},
 		false: {
 			{Method: store.MethodPut, Path: "/2/users/ann", PrevExist: new(false)},

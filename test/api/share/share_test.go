@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -177,7 +178,15 @@ func (b *both) writeV3(i int) string {
 // shareAgain ends the sharing, writes a key on each side, and shares again. One of the keys stays.
 func (b *both) shareAgain(i int) string {
 	b.t.Helper()
-	server.Do(b.t, b.endpoint, http.MethodDelete, "/v2/shares"+shared)
+	for key, value := range b.want { // no key may expire, by itself or with a directory
+		server.Put(b.t, b.endpoint, key, value)
+		for dir := path.Dir(key); dir != shared; dir = path.Dir(dir) {
+			server.Do(b.t, b.endpoint, http.MethodPut, keys.Path(dir), "dir", "true", "prevExist", "true")
+		}
+	}
+	if a := b.end(""); !a.OK() {
+		b.t.Fatal(a)
+	}
 	v2, v3 := fmt.Sprint("/s/again/v2-", i), fmt.Sprint("/s/again/v3-", i)
 	server.Put(b.t, b.endpoint, v2, "1")
 	if _, err := b.v3.Put(b.t.Context(), v3, "1"); err != nil {

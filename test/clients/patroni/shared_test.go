@@ -3,6 +3,8 @@
 package patroni
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +25,7 @@ func TestPatroniShared(t *testing.T) {
 	d.step("bootstrap with etcd:", d.bootstrap)
 	d.pando("share", "/service")
 	d.step("the replica moves to etcd3:", d.moveReplica)
+	d.step("the end is refused too early", d.endTooEarly)
 	d.step("switchover to etcd3:", d.switchover)
 	d.step("switchover to etcd:", d.switchover)
 	d.step("loss of the leader with etcd:", d.loseLeader)
@@ -30,6 +33,7 @@ func TestPatroniShared(t *testing.T) {
 	d.step("switchover to etcd3:", d.switchover)
 	d.step("the replica moves to etcd3:", d.moveReplica)
 	d.step("the end of sharing", d.leaveV2)
+	d.step("switchover without v2", d.switchover)
 }
 
 // pando runs a command of the client and returns what it prints.
@@ -51,7 +55,28 @@ func (d *database) moveReplica() {
 	d.record("etcd3: for " + m.name)
 }
 
-// leaveV2 ends the sharing when nobody uses v2 any more, and removes the copy that stays there.
+func (d *database) endShare(flags ...string) error {
+	endpoints := strings.Join(cluster.Endpoints(d.pandos.Members()), ",")
+	out, status := server.TryPando(d.t, slices.Concat([]string{"--endpoints", endpoints, "share", "--end"}, flags, []string{"/service"})...)
+	if status != 0 {
+		return errors.New(out)
+	}
+	return nil
+}
+
+// endTooEarly tries each kind of end while the members use different APIs. Any end would let the
+// replica lead beside the leader, or leave a member's key behind for ever.
+func (d *database) endTooEarly() {
+	d.t.Helper()
+	for _, flags := range [][]string{nil, {"--keep", "v2"}, {"--keep", "v3"}} {
+		if err := d.endShare(flags...); err == nil || !strings.Contains(err.Error(), "expires through") {
+			d.t.Fatalf("the end with %q: %v", flags, err)
+		}
+	}
+	d.record("the refused ends")
+}
+
+// leaveV2 ends the sharing when nobody uses v2 any more, and removes v2's copy.
 func (d *database) leaveV2() {
 	d.t.Helper()
 	d.api = newV3(d.t, d.pandos)
@@ -60,8 +85,10 @@ func (d *database) leaveV2() {
 	if after := d.v2Requests(); after != before {
 		d.t.Fatalf("v2 is still used: %s requests, then %s", before, after)
 	}
-	d.pando("share", "--end", "/service")
-	d.pando("rm", "--recursive", "/service")
+	d.await("the end, once v2's keys have expired", func() error { return d.endShare("--keep", "v3") })
+	if listed := d.pando("ls", "/"); strings.Contains(listed, "/service") {
+		d.t.Errorf("v2 still has %s", listed)
+	}
 	d.awaitRefreshed()
 	d.awaitLeader(d.members...)
 	d.record("the end of sharing")

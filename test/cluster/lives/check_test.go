@@ -176,9 +176,7 @@ func (l *life) compareMembers(m *member) error {
 
 func (l *life) compareLeases(m *member) error {
 	r, err := m.LeaseLeases(l.ctx, &pb.LeaseLeasesRequest{})
-	leases := slices.DeleteFunc(r.GetLeases(), func(s *pb.LeaseStatus) bool {
-		return isOddLease(s.ID) || grantedByMember(s.ID) // the end of a share grants leases
-	})
+	leases := slices.DeleteFunc(r.GetLeases(), func(s *pb.LeaseStatus) bool { return isOddLease(s.ID) })
 	if err == nil && (len(leases) != 1 || leases[0].ID != l.model.lease) {
 		return fmt.Errorf("the leases are %v, want %d", leases, l.model.lease)
 	}

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net"
 	"net/http"
 	"slices"
@@ -143,6 +142,7 @@ const (
 	errConflict     = statusError(http.StatusConflict)
 	errGone         = statusError(http.StatusGone)
 	errPrecondition = statusError(http.StatusPreconditionFailed)
+	errUnavailable  = statusError(http.StatusServiceUnavailable)
 )
 
 func isAny(err error, targets ...error) bool {
@@ -232,11 +232,8 @@ func entryOfV2(n *keys.Node) entry {
 }
 
 func entryOfV3(kv *mvccpb.KeyValue) entry {
-	return entry{value: string(kv.Value), version: kv.ModRevision, timed: kv.Lease != 0, ownLease: grantedByMember(kv.Lease)}
+	return entry{value: string(kv.Value), version: kv.ModRevision, timed: kv.Lease != 0}
 }
-
-// grantedByMember tells the large IDs that members choose from the small IDs of the writers' leases.
-func grantedByMember(lease int64) bool { return lease > math.MaxInt32 }
 
 func below(path string) *pb.RangeRequest {
 	return &pb.RangeRequest{Key: []byte(path + "/"), RangeEnd: []byte(path + "0")}

@@ -67,5 +67,5 @@
 //	repairs_test.go  lives with --repair, whose files get damaged
 //	harmless_test.go lives with events that only look like disasters
 //	upgrade_test.go  upgrades from earlier releases, and the way back
-//	steps_*_test.go  the steps: data, passwords, members, faults, programs, hosts, disks, mounts
+//	steps_*_test.go  the steps: data, shares, passwords, members, faults, programs, hosts, disks, mounts
 package lives

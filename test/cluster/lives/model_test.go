@@ -49,8 +49,6 @@ type entry struct {
 	// that copy is read.
 	version int64
 	timed   bool // it has a TTL or a lease
-	// ownLease marks a v3 copy that got its lease at the end of a share. The writers' lease does not delete it.
-	ownLease bool
 }
 
 func newModel() model {
@@ -75,7 +73,7 @@ func (m *model) rootPassword(through api) string {
 func (m *model) revokeLease() {
 	for _, d := range m.dirs {
 		for key, e := range d.keys[v3] {
-			if e.timed && !e.ownLease {
+			if e.timed {
 				d.write(v3, key, entry{})
 			}
 		}
@@ -108,17 +106,6 @@ func (d *directory) share(keep api) {
 	}
 }
 
-// keepExpiring lets each copy expire whose key expires through the other API.
-func (d *directory) keepExpiring() {
-	for _, a := range apis {
-		for key, e := range d.keys[a] {
-			if !e.timed && d.keys[otherAPI(a)][key].timed {
-				d.set(a, key, entry{value: e.value, timed: true, ownLease: a == v3})
-			}
-		}
-	}
-}
-
 func (d *directory) clone() *directory {
 	keys := [2]map[string]entry{maps.Clone(d.keys[v2]), maps.Clone(d.keys[v3])}
 	return &directory{keys: keys, shared: d.shared}
@@ -145,7 +132,7 @@ func (e entry) String() string {
 	if e.value == "" {
 		return "missing"
 	}
-	return fmt.Sprintf("%q (version %d, timed %t, own lease %t)", e.value, e.version, e.timed, e.ownLease)
+	return fmt.Sprintf("%q (version %d, timed %t)", e.value, e.version, e.timed)
 }
 
 // names returns the keys of all the maps, sorted.

@@ -100,19 +100,7 @@ func (l *life) switchShare() {
 	l.startWriters(dirV2, dirV3)
 	d, keep := l.model.dirs[dirBoth], pick(l.random, apis)
 	if d.shared {
-		ended := true
-		l.ask("to end the share", func(m *member) error {
-			_, err := m.request(http.MethodDelete, "/v2/shares"+dirBoth, "")
-			if ended = !refused(err) || l.model.protected[v2] == l.model.protected[v3]; !ended {
-				return nil // it would leave an open copy
-			}
-			if err == nil && m.program == current { // the last release leaves the copies permanent
-				d.keepExpiring()
-			}
-			return ignore(err, errNotFound)
-		})
-		l.note("the share ends: %v", ended)
-		d.shared = !ended
+		l.endShare()
 		return
 	}
 	l.ask("to share", func(m *member) error {

@@ -67,7 +67,10 @@ func TestThePastIsWhatReadsGave(t *testing.T) {
 				u.pando(0, "", "share", "/shared", "--keep", "v2", "--force")
 			}
 		case 300:
-			u.pando(0, "", "share", "--end", "/shared", "--keep", []string{"v2", "v3"}[r.IntN(2)])
+			keep := []string{"v2", "v3"}[r.IntN(2)]
+			server.Eventually(t, "the end, once the other API's keys have expired", func() error {
+				return u.v2.EndShareKeeping(u.ctx, "/shared", keep)
+			})
 		case 120, 240:
 			s.Kill()
 			o.Dir = s.Dir
