@@ -121,7 +121,7 @@ func TestUnreadMembersNeverAgree(t *testing.T) {
 		"a refusal by etcd":      {1, protected, "b and c", "{a listing all keys needs the password"},
 		"a restart":              {3, outdated, "a and b", "{c the member has restarted"},
 		"the second visit fails": {4, outdated, "b and c", "{a the member has restarted"},
-		"too many keys":          {3, nil, "", "{b late"},
+		"too many keys":          {3, nil, "", "{c late"},
 	} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		all := newTrio(t)

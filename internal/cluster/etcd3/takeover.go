@@ -57,6 +57,7 @@ func (t *Restrictions) Inherit(fresh bool) error {
 		t.defaults = t.Guard.ApplyDefaults()
 	}
 	v := t.Member.View()
+	t.pending = t.pending || access.OfEtcd2(v) != nil // also in a new member, which takes nothing over
 	demanded := func(r access.Restriction) bool { return t.Guard.Restricts(v, r) }
 	if err := refusal(Contradictions(t.Config, demanded)); err != nil {
 		return err
@@ -94,8 +95,7 @@ func (t *Restrictions) Persist(ctx context.Context) bool {
 		}
 	}
 	t.defaults = nil
-	// A member that joins etcd 2.3 takes nothing over, but its cluster moves all the same.
-	if !t.pending && access.OfEtcd2(t.Member.View()) == nil {
+	if !t.pending {
 		return true
 	}
 	for t.Member.ReadBarrier(ctx) != nil {

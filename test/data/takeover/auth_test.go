@@ -23,8 +23,8 @@ func TestAuthGoesOn(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	auth := func(name string) bool { return strings.HasPrefix(name, "auth") }
-	each(t, auth, func(t *testing.T, v fixtures.Variant, _ string) {
-		index := v.Index(t).Etcd + 1
+	each(t, auth, func(t *testing.T, v fixtures.Variant, archive string) {
+		index := v.Index(t).Etcd + indexesOfAMove(archive)
 		for round := range uint64(2) {
 			s := start(t, v)
 			root := as(s, "root:rootpw")

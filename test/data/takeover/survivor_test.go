@@ -21,8 +21,8 @@ func TestSurvivors(t *testing.T) {
 		name := strings.TrimPrefix(v.Name, "cluster-")
 		s := server.Start(t, server.Options{Dir: v.Dir, Name: name, Args: []string{"--force-new-cluster"}})
 		own := checkSurvivor(t, s, v, name)
-		// Two removals take two indexes each, and the start takes one.
-		index := v.Index(t).Etcd + 5
+		// Two removals take two indexes each, the start takes one, and so does the record that keeps v3 closed.
+		index := v.Index(t).Etcd + 6
 		if a := server.Do(t, s.Endpoint, http.MethodPut, keys.Path("/rescued"), "value", "x"); !a.OK() || a.Node.ModifiedIndex != index+1 {
 			t.Errorf("the first write, behind index %d: %s", index, a)
 		}

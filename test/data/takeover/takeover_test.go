@@ -38,17 +38,23 @@ func start(t *testing.T, v fixtures.Variant) *server.Server {
 	return server.Start(t, server.Options{Dir: v.Dir, Name: "node0"})
 }
 
+// indexesOfAMove is how many indexes the first start takes: one for the member's record, and after etcd 2.3 one
+// for the record that keeps v3 closed.
+func indexesOfAMove(archive string) uint64 {
+	if archive == fixtures.Etcd238 {
+		return 2
+	}
+	return 1
+}
+
 // Everything that the etcd answered is answered again, a new write comes behind it, and so it is after a restart too.
 func TestLoneMembers(t *testing.T) {
 	need.Long(t)
 	lone := func(name string) bool { return name == "nosnap" || name == "snap" || name == "torn" }
 	each(t, lone, func(t *testing.T, v fixtures.Variant, archive string) {
-		index := v.Index(t).Etcd + 1
+		index := v.Index(t).Etcd + indexesOfAMove(archive)
 		if v.Name == "torn" {
-			index = v.Index(t).Etcd // recorded behind a start
-		}
-		if archive == fixtures.Etcd238 {
-			index++ // the record that keeps v3 closed
+			index-- // recorded behind a start
 		}
 		s := start(t, v)
 		checkTree(t, s, v, index)
