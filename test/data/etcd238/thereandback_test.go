@@ -58,9 +58,13 @@ func thereAndBack(t *testing.T, etcd string, hops []hop, writes int, args []stri
 		}
 		s := server.Start(t, o)
 		if i > 0 {
-			content.WaitFor(t, s.Endpoint, left.Index+1)
+			taken := uint64(1)
+			if i == 2 { // the first move from etcd also records that v3 stays closed
+				taken++
+			}
+			content.WaitFor(t, s.Endpoint, left.Index+taken)
 			found := content.Read(t, s.Endpoint, left.Last)
-			if d := left.Same(found, 1); d != "" {
+			if d := left.Same(found, taken); d != "" {
 				t.Fatalf("hop %d, %v: after %v it found\n%s", i, h, hops[i-1], d)
 			}
 		}
