@@ -8,13 +8,23 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"testing"
 	"time"
 
+	"pando/test/harness/seeds"
 	"pando/test/harness/timing"
 )
 
 // The law of a share's end: after any kill, timeout, race or replay, the directory is still shared, or
 // no key has lost its expiry and no lock has two holders.
+
+// TestEndsOfShares is a life of little else, because other lives seldom end a share.
+func TestEndsOfShares(t *testing.T) {
+	live(t, plan{
+		seed: seeds.Of(t), begin: stage{program: current, voters: 3},
+		steps: slices.Concat(slices.Repeat(named("switch the share"), 8), named("kill all")),
+	})
+}
 
 // endShare tries to end the share beside a lock, and then in a race with a lock. At last it ends the
 // share. The writer of the directory must not run.
@@ -115,8 +125,8 @@ func (e *ending) race(through api) {
 	})
 	m := pick(e.random, *e.targets.Load())
 	moment := func() time.Duration { return time.Duration(e.random.Int64N(int64(pace))) }
-	timing.Hold(pace/2 + moment()) // the writer begins after one pace
-	ctx, cancel := context.WithTimeout(e.ctx, moment())
+	timing.Hold(moment()) // the writer begins after one pace
+	ctx, cancel := context.WithTimeout(e.ctx, pick(e.random, []time.Duration{moment(), attempt}))
 	_, err := m.requestIn(ctx, e.model.rootPassword(v2), http.MethodDelete, e.target, "")
 	cancel()
 	e.note("in the race: %v", err)
