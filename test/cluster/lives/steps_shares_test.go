@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"pando/internal/wait"
 	"pando/test/harness/seeds"
-	"pando/test/harness/timing"
 )
 
 // The law of a share's end: after any kill, timeout, race or replay, the directory is still shared, or
@@ -117,16 +117,20 @@ func (e *ending) removeExpiries() {
 // its member may be killed. If the share ends, the model has no copy of the lock, so the check finds any.
 func (e *ending) race(through api) {
 	key, held := e.newLock()
+	moment := func() time.Duration { return time.Duration(e.random.Int64N(int64(2 * pace))) }
+	timeout, lead := attempt, pick(e.random, []time.Duration{moment(), attempt}) // lead is the end's head start
+	if e.random.IntN(3) == 0 {
+		timeout = moment()
+	}
+	ctx, cancel := context.WithTimeout(e.ctx, timeout)
 	taken := make(chan error, 1)
 	e.goroutines.Go(func() {
+		wait.Sleep(ctx, lead)
 		var err error
 		held, err = e.writer.write(through, key, entry{}, held)
 		taken <- err
 	})
 	m := pick(e.random, *e.targets.Load())
-	moment := func() time.Duration { return time.Duration(e.random.Int64N(int64(pace))) }
-	timing.Hold(moment()) // the writer begins after one pace
-	ctx, cancel := context.WithTimeout(e.ctx, pick(e.random, []time.Duration{moment(), attempt}))
 	_, err := m.requestIn(ctx, e.model.rootPassword(v2), http.MethodDelete, e.target, "")
 	cancel()
 	e.note("in the race: %v", err)
