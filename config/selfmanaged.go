@@ -2,10 +2,12 @@ package config
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -114,7 +116,7 @@ func (f *flags) enroll() error {
 		if !f.given("name") {
 			f.name = HostName()
 		}
-	case f.value("peer-cert-file") != "" || !f.hasCertificateDir():
+	case f.value("peer-cert-file") != "" || !(f.hasCertificateDir() || f.isOrderedToEnroll()):
 		return nil
 	case f.dataDir != "" && !f.given("name"): // it keeps its name when its flag is dropped
 		f.name = HostName()
@@ -133,9 +135,15 @@ func (f *flags) enroll() error {
 	return nil
 }
 
-func (f *flags) hasCertificateDir() bool {
-	dir := cmp.Or(f.dataDir, f.name+datadir.DefaultSuffix)
-	return datadir.IsSelfManaged(dir)
+func (f *flags) directory() string { return cmp.Or(f.dataDir, f.name+datadir.DefaultSuffix) }
+
+func (f *flags) hasCertificateDir() bool { return datadir.IsSelfManaged(f.directory()) }
+
+// isOrderedToEnroll reports whether `pando recover` or `pando rejoin` stands in for --init or --join.
+func (f *flags) isOrderedToEnroll() bool {
+	var order struct{ SelfManaged bool }
+	text, _ := os.ReadFile(filepath.Join(f.directory(), datadir.Order)) // the start reports a damaged order
+	return json.Unmarshal(text, &order) == nil && order.SelfManaged && f.againstEnrollment() == ""
 }
 
 // againstEnrollment names a setting that a self-managed member cannot have, or returns "".

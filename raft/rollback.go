@@ -24,7 +24,7 @@ import (
 // holds: its disk was wiped or exchanged under its old identity. Letting it vote
 // could lose acknowledged writes.
 var ErrLogTooShort = errors.New("this member's log is shorter than what it has acknowledged to the cluster before: its disk was emptied or exchanged, or a copy of it has run elsewhere. " +
-	"Start that copy, if there is one. Remove the member from the cluster otherwise, move its data directory aside, and add it again or let it --join")
+	"Start that copy, if there is one. Otherwise replace the member with `pando rejoin`")
 
 // logChecks compares this member's log with what the others say about it, and about their own.
 type logChecks struct {
@@ -159,8 +159,8 @@ func (g *logChecks) stopForked(m *raftpb.Message, ours logEnd) {
 func Forked(leader, index, term uint64) error {
 	return fmt.Errorf("the logs have forked: the leader %x lacks this member's entry %d of term %d. "+
 		"Disks were rolled back, and each side may have writes that the other lacks, so keep a copy of every data directory. "+
-		"To go on with the leader's data, move this directory aside and replace the member. "+
-		"To go on with this member's, stop the others and start it with --force-new-cluster", leader, index, term)
+		"To go on with the leader's data, run `pando rejoin` here. "+
+		"To go on with this member's, stop the others and run `pando recover` here", leader, index, term)
 }
 
 // How many election timeouts a cautious member waits for a silent voter, and for the campaign of

@@ -86,6 +86,7 @@ func (p *parts) awaitCatchUp(ctx context.Context) bool {
 		select {
 		case <-m.Ready():
 			p.begin.Mark.SetBlank(false)
+			p.begin.CaughtUp()
 			return true
 		case <-ctx.Done():
 			return false

@@ -87,7 +87,7 @@ func TestEtcdRestoresASnapshotOfBothAPIs(t *testing.T) {
 		const warning = "also has v2 data, which is left out"
 		dir := newPath(t)
 		clitest.Says(t, 0, []string{"inspect", database}, warning)
-		clitest.Says(t, 0, []string{"restore", database, "--data-dir", dir, "--skip-hash-check"}, warning)
+		clitest.Says(t, 0, []string{"restore", database, "--data-dir", dir, "--skip-hash-check", "--bump-index", "0"}, warning)
 		want.servedBy(t, server.Options{Dir: dir})
 	}
 	must.Succeed(t, os.WriteFile(copied, must.Read(t, database), 0o600))

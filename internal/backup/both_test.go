@@ -324,7 +324,7 @@ func TestEtcdSnapshot(t *testing.T) {
 		s := server.Start(t, server.Options{Binary: binary, Args: []string{"--enable-v2"}})
 		file, empty, dir := newPath(t), newPath(t), newPath(t)
 		server.RealEtcdctl(t, "3", "--endpoints", s.Endpoint, "snapshot", "save", file)
-		pando(t, "restore", file, "--data-dir", empty)
+		pando(t, "restore", file, "--data-dir", empty, "--bump-index", "0")
 		fillBoth(t, server.Start(t, server.Options{Dir: empty}))
 
 		want := both{v3: fillBoth(t, s).v3}
@@ -333,7 +333,7 @@ func TestEtcdSnapshot(t *testing.T) {
 		}
 		server.RealEtcdctl(t, "3", "--endpoints", s.Endpoint, "snapshot", "save", file)
 		want.inspectedIn(t, file)
-		pando(t, "restore", file, "--data-dir", dir)
+		pando(t, "restore", file, "--data-dir", dir, "--bump-index", "0")
 		must.Succeed(t, want.servedBy(t, server.Options{Dir: dir}).Stop())
 		must.Succeed(t, want.servedBy(t, server.Options{Dir: dir, Binary: "etcd", Args: []string{"--enable-v2"}}).Stop())
 

@@ -29,7 +29,7 @@ func TestRestoreGivesOutNoIndexAgain(t *testing.T) {
 		"a directory":          {[]string{s.Dir}, usual},
 		"no jump":              {[]string{file, "--bump-index", "0"}, 0},
 		"a snapshot of both":   {[]string{ofBoth}, usual},
-		"a v3 snapshot":        {[]string{snapshot}, 0},
+		"a v3 snapshot":        {[]string{snapshot}, usual},
 		"a raised v3 snapshot": {[]string{snapshot, "--bump-index", "5000"}, 5000},
 	} {
 		t.Run(name, func(t *testing.T) {

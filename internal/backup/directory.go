@@ -15,6 +15,7 @@ import (
 	"pando/internal/member/verdict"
 	"pando/raft/recovery"
 	"pando/raft/wal"
+	"pando/store"
 )
 
 // Directory is the data directory of a member, of Pando's or etcd's. A server may be running on it.
@@ -22,6 +23,7 @@ type Directory struct {
 	DataDir  string
 	WALDir   string    // "": within DataDir
 	Warnings io.Writer // may be nil
+	order    *Order    // if it is a survivor's, writeBackup completes it
 }
 
 // Copy does what `etcdctl backup --with-v3` does: the copy has both APIs, belongs to no cluster, and is
@@ -40,6 +42,16 @@ func (d Directory) Copy(to Directory) error {
 		err = errors.Join(err, os.RemoveAll(recovery.Staging(to.DataDir)))
 	}
 	return err
+}
+
+// Members returns the members that the directory names, as far as it can be read. The caller removes scratch.
+func (d Directory) Members(scratch string) []store.Member {
+	r := replay{from: d, scratch: scratch}
+	_, _ = r.load() // lost or damaged data must not stop a recovery
+	if r.store == nil {
+		return nil
+	}
+	return r.store.View().Members()
 }
 
 // RefuseHalfRestored refuses a directory that etcd's tools have restored from a snapshot with v2 keys or

@@ -8,7 +8,8 @@
 // # Files
 //
 //	restore.go       a backup becomes a member
-//	earlier.go       the refusal to go back behind an earlier restore
+//	order.go         what `pando recover` and `pando rejoin` leave for the next start
+//	earlier.go       no restore goes back behind an earlier restore
 //	stopped.go       the directory of a stopped member becomes a backup
 //	unpack.go        backups that are packed, or come through a pipe
 //	selfmanaged.go   what follows if it is of a cluster made with --init

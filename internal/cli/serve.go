@@ -62,8 +62,8 @@ func serve(args []string, asEtcd bool) int {
 	switch {
 	case errors.Is(err, raft.ErrRemoved): // what was asked for, so that nobody starts it again
 		log.Info(err.Error())
-		log.Info("to add this machine again, move its data directory aside. Keep that directory: " +
-			"if another member was started with --force-new-cluster, it may have the only copy of recent writes")
+		log.Info("to add this machine again, run `pando rejoin`. Keep its old data: " +
+			"if another member was recovered or forced, it may have the only copy of recent writes")
 		return 0
 	case err != nil:
 		log.Error("fatal", zap.Error(err))

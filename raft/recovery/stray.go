@@ -178,7 +178,8 @@ func checkNew(cfg Config, l layout) error {
 	if err != nil {
 		return err
 	}
-	if s != nil {
+	// create writes the note before the log. If the noted log had ever existed, checkNoLog would have refused.
+	if s != nil && s.path != datadir.Absolute(noteFile(l)) {
 		return fmt.Errorf("%w: there is no member in %s, but %s. To begin with an empty server, choose an empty directory", ErrDataDir, cfg.DataDir, s)
 	}
 	for _, dir := range roots {

@@ -34,7 +34,7 @@ func TestListWithoutQuorum(t *testing.T) {
 	server.Until(t, "no leader", func() bool { return server.Do(t, left.Endpoint, "GET", "/v2/members/leader").Status != 200 })
 	clitest.Says(t, 1, []string{"member", "list", "--timeout=1m", "--total-timeout=0", "--endpoints", left.Endpoint},
 		"isLeader=false", "Only 1 of 2 members can be reached, and the cluster needs 2",
-		"Missing: "+c.Without(left)[0].Name, "--force-new-cluster")
+		"Missing: "+c.Without(left)[0].Name, "pando recover")
 }
 
 func TestAServerWithTLSIsExplained(t *testing.T) {

@@ -36,7 +36,7 @@ func TestStatusOfACutAndAForcedStart(t *testing.T) {
 	c.Heal()
 	for _, m := range others {
 		m.Exits(0)
-		m.AwaitLog("Keep that directory")
+		m.AwaitLog("Keep its old data")
 	}
 	lone.Stop()
 	for _, m := range others {

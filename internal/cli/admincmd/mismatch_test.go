@@ -88,13 +88,14 @@ func TestTheAdviceUnitesSeparateClusters(t *testing.T) {
 			clitest.Run(t, chosen.Process(), advisedUpdate(t, chosen, chosen.PeerURL))
 			for _, m := range c.Without(chosen) {
 				m.Stop()
-				must.Succeed(t, os.Rename(m.Dir, m.Dir+".aside"))
 			}
 			for _, m := range c.Without(chosen) {
 				clitest.Run(t, chosen.Process(), "member add "+m.Name+" "+m.PeerURL)
-				m.Start("--initial-cluster-state", "existing")
+				server.Pando(t, "rejoin", chosen.PeerURL, "--data-dir", m.Dir)
+				m.Start()
 				expectNoMismatch(t, m)
-				aside := server.Start(t, server.Options{Dir: m.Dir + ".aside", Args: []string{"--enable-v2"}})
+				kept, _ := filepath.Glob(filepath.Join(m.Dir, ".keep", "*"))
+				aside := server.Start(t, server.Options{Dir: kept[0], Args: []string{"--enable-v2"}})
 				if m.Value("/from") != chosen.Name || !strings.Contains(clitest.Run(t, aside, "export /"), m.Name) {
 					t.Errorf("%s has lost a key", m.Name)
 				}

@@ -331,6 +331,9 @@ func (tr *trial) observeFiles(all facts) {
 		if _, status := server.TryPando(tr, "inspect", filepath.Join(tr.dir, "restored")); status == 0 {
 			all["restored"] = "true"
 		}
+		if _, err := os.Stat(filepath.Join(tr.dir, "next-start")); err == nil {
+			all["ordered"] = "true"
+		}
 	}
 	if tr.line == "backup -" {
 		isValue := func(key string) bool { return key == tr.expand("$D/src/a") }

@@ -55,6 +55,8 @@ var jobs = []job{
 	{line: "backup -", effect: "backup=$V", at: "snapshot", v2Only: true},
 	{line: "restore saved --data-dir restored --initial-cluster default=http://localhost:2380", effect: "restored=true",
 		prepare: saving("backup -"), v2Only: true, offline: true},
+	{line: "recover saved --data-dir .", effect: "ordered=true", prepare: saving("backup -"), v2Only: true, offline: true},
+	{line: "rejoin http://localhost:2380 --data-dir .", effect: "ordered=true", v2Only: true, offline: true},
 	{line: "exec-watch --serial $D/src/a -- sh last-job", effect: "job=ran", at: "wait=true|/Watch", endless: true},
 	{line: "lock --ttl 1h $D -- sh job", stdin: "$V", effect: "job=$V", v2Only: true},
 	// The second write is the release. After a lost first response, elect would wait for its own TTL.

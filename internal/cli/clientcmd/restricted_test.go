@@ -105,7 +105,7 @@ var restrictedUses = []restrictedUse{
 }
 
 // notForKeys are the first words of the commands that are for root, or need no right to any key.
-var notForKeys = strings.Fields(`backup restore inspect dump-log share completion status cluster-health
+var notForKeys = strings.Fields(`backup restore recover rejoin inspect dump-log share completion status cluster-health
 	history top migrate member user role auth`)
 
 func TestEveryCommandAsARestrictedUser(t *testing.T) {

@@ -72,7 +72,7 @@ func linesForStrangers() []string {
 		"export /d --to-etcd3 $S/e", "mirror --once $S/a $S/b", "health",
 	}
 	for _, row := range clientRows() {
-		if !slices.Contains([]string{"restore", "inspect", "dump-log", "completion"}, row.Name) {
+		if !slices.Contains([]string{"restore", "recover", "rejoin", "inspect", "dump-log", "completion"}, row.Name) {
 			lines = append(lines, row.Name+" "+neededFlags[row.Name]+" "+sampleWords.Replace(row.Words))
 		}
 	}

@@ -190,8 +190,8 @@ func whoIsMissing(members []client.Member, answers []bool) string {
 	slices.Sort(missing)
 	return fmt.Sprintf("Only %d of %d %s can be reached, and the cluster needs %d. Missing: %s.\n"+
 		"Start them, or check the network: they may still serve other clients. "+
-		"Use --force-new-cluster only once you have seen that their machines are off: "+
-		"see \"When most members are lost\" in docs/clustering.md.", there, voters, what, needed, strings.Join(missing, ", "))
+		"Use `pando recover` only once you have seen that their machines are off: "+
+		"see docs/backup.md#recover.", there, voters, what, needed, strings.Join(missing, ", "))
 }
 
 // anonymousRoster needs no password, so nobody is asked for one again.

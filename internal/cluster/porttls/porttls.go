@@ -67,7 +67,7 @@ func useOwnCertificates(client, peer *tlsconfig.Options, dir ca.Dir) {
 	peer.Hint = "only members with this cluster's CA belong on this port. Compare the clocks of both machines first: " +
 		"a wrong one makes certificates invalid. If they agree and this goes on, there are two clusters: one machine " +
 		"has lost its data and begun a new cluster with --init, or was left out of a restore. Find out which has your keys; " +
-		"move the other's directory aside, and start it with --join"
+		"stop the other, and run `pando rejoin` there"
 }
 
 // SelfSignedDir is where a port keeps its self-signed certificate.

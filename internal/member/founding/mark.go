@@ -96,6 +96,12 @@ func (m *Mark) Reset(alone bool) error {
 	return m.save()
 }
 
+// Adopt durably takes the mark of the directory that this one continues.
+func (m *Mark) Adopt(old *Mark) error {
+	m.value.Store(old.String())
+	return m.save()
+}
+
 // SetBlank changes whether the directory is blank. The change is durable when SetBlank returns,
 // unless the disk fails. Tend then retries.
 func (m *Mark) SetBlank(blank bool) {

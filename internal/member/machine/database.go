@@ -65,7 +65,7 @@ func (m *Machine) openV3(index, term uint64, c store.Command) (store.Result, err
 }
 
 var errNoDatabase = datadir.DamagedDatabase(errors.New("it needs the keys of the v3 API, and this member does not have them. " +
-	"Remove the member from the cluster, move its data directory away and add it again"))
+	"Replace the member with `pando rejoin`"))
 
 // requireDatabase comes before an entry that needs the database. etcd's log has no opening entry, so
 // a member that is sent all of it creates the database here.

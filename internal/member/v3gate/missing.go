@@ -145,8 +145,7 @@ func (g *Gate) askAboutKeys(members []store.Member) (settled bool, finding error
 			continue
 		}
 		if answered++; answer.HasV3 {
-			return false, fmt.Errorf("%w, and member %s has them. Remove this member from the cluster, "+
-				"add it again, and move its data directory aside", errKeysElsewhere, members[i].Name)
+			return false, fmt.Errorf("%w, and member %s has them. Replace this member with `pando rejoin`", errKeysElsewhere, members[i].Name)
 		}
 	}
 	if answered <= len(members)/2 {

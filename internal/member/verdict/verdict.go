@@ -38,7 +38,7 @@ func (k Kind) Undecided() bool { return k == Disputed || k == Keeper }
 
 // Advice says what is wrong with such a member, and what to do.
 func (k Kind) Advice() string {
-	const replace = "Remove it from the cluster, add it again, and move its data directory aside: it may have keys that the others lack. " +
+	const replace = "Stop it, run `pando rejoin`, and keep its old data: it may have keys that the others lack. " +
 		"With --repair it does that by itself"
 	switch k {
 	case Outvoted:

@@ -260,14 +260,18 @@ func (s *backupSite) checkRestored(said string, want holdings, access map[string
 	if match := jumpSentence.FindStringSubmatch(said); match != nil {
 		jump, _ = strconv.ParseInt(match[1], 10, 64) // it has only digits
 	}
+	savedIndex := want.index
+	if s.way == bySnapshot && len(want.v2Keys) == 0 { // such a file may lack the index
+		savedIndex = 0
+	}
 	switch usesV3 := len(want.v3Keys) > 0; {
 	case s.way == byBucket: // it names no jump, and makes its own
 		if got.index <= want.index || (usesV3 && got.revision <= want.revision) {
 			t.Errorf("index %d and revision %d follow %d and %d", got.index, got.revision, want.index, want.revision)
 		}
-	case s.way == bySnapshot && usesV3 && (jump > 0) != (len(want.v2Keys) > 0):
+	case s.way == bySnapshot && usesV3 && (jump > 0) != (len(want.v2Keys) > 0 || !s.etcdctl):
 		t.Errorf("a snapshot with %d v2 keys makes a jump of %d", len(want.v2Keys), jump)
-	case jump > 0 && got.index < want.index+jump, usesV3 && got.revision != want.revision+jump:
+	case jump > 0 && got.index < savedIndex+jump, usesV3 && got.revision != want.revision+jump:
 		t.Errorf("after a jump of %d, index %d and revision %d follow %d and %d", jump, got.index, got.revision, want.index, want.revision)
 	}
 }

@@ -23,7 +23,7 @@ func TestServerDoesNotStartEmptyBesideItsBackups(t *testing.T) {
 
 	blank := server.Options{Dir: filepath.Join(t.TempDir(), "data"), Args: args}
 	for range 2 { // a service starts it again
-		server.Launch(t, blank).Exits(t, 1, newest, "pando restore")
+		server.Launch(t, blank).Exits(t, 1, newest, "pando recover")
 	}
 
 	t.Run("a restore starts", func(t *testing.T) {

@@ -289,7 +289,7 @@ func TestRenewal(t *testing.T) {
 	b.Restart(t)
 	b.AwaitLog(t, "expired while it was off", "ready to serve")
 	c.Restart(t)
-	c.Exits(t, 1, "has expired", "copy ca.key from another member", "--join TOKEN")
+	c.Exits(t, 1, "has expired", "copy ca.key from another member", "pando rejoin")
 	copyCA(t, a, c.Dir)
 	c.Restart(t)
 	c.Await(t)

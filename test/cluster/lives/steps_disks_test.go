@@ -117,7 +117,7 @@ func (l *life) foundAgain() {
 	l.start(emptied...)
 	l.awaitMarks(emptied)
 	l.launchDoubtful(survivor)
-	l.expectRefusal(survivor, "only copy", "--force-new-cluster")
+	l.expectRefusal(survivor, "only copy", "pando recover")
 	for _, m := range emptied {
 		l.await(m.Name+" to go on serving", m.healthy)
 		l.cluster.Removed(m.Member)

@@ -51,7 +51,7 @@ func TestInitBesideBackups(t *testing.T) {
 	a.EmptyDisk()
 	for range 2 { // the service starts it again
 		restart(a)
-		a.refuses(regexp.QuoteMeta(backups), "--join", "restore")
+		a.refuses(regexp.QuoteMeta(backups), "pando rejoin", "pando recover")
 	}
 	if after := a.Run(list); after != before {
 		t.Errorf("the backups were %q, and are %q", before, after)
@@ -98,7 +98,7 @@ func TestWrongUser(t *testing.T) {
 		a.Run("chmod 755 " + readable)
 		a.Server = a.Launch("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "./pando", "--init")
 		a.refuses("chown", a.dir)
-		if a.logged("restore|--join|--force-new-cluster") {
+		if a.logged("restore|recover|rejoin|--join|--force-new-cluster") {
 			t.Error("the member gives other advice than chown")
 		}
 	}

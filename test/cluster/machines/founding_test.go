@@ -52,7 +52,7 @@ func outlive(a, b, c *machine, key string) {
 	for range 2 { // the service starts it again
 		began := time.Now()
 		restart(c)
-		c.refuses("only copy", "--force-new-cluster")
+		c.refuses("only copy", "pando recover")
 		if time.Since(began) < time.Minute/5 {
 			t.Error("the member exits so soon that docs/pando.service would give up")
 		}

@@ -178,7 +178,7 @@ func TestSoundMemberIsTooFarBehind(t *testing.T) {
 	damageMajority(t, all, 5100)
 	c.LaunchAll()
 	for _, m := range all {
-		m.AwaitLog("start " + all[0].Name + " with --force-new-cluster")
+		m.AwaitLog("run `pando recover` on " + all[0].Name)
 		if n := strings.Count(m.Log(), "snapshot not written"); n > 10 {
 			t.Errorf("%v has tried %d snapshots", m, n)
 		}
@@ -235,7 +235,7 @@ func TestDamagedMemberMoves(t *testing.T) {
 	m.Await(t)
 	m.AwaitVoters(t, 3, 3)
 
-	managed.Launch(t, clone).AwaitLog(t, "to add this machine again, move its data directory aside")
+	managed.Launch(t, clone).AwaitLog(t, "to add this machine again, run `pando rejoin`")
 	if got := m.Pando(t, "get", "/k"); got != value+"\n" {
 		t.Errorf("got %q", got)
 	}

@@ -72,7 +72,7 @@ func TestFoundingNeedsEveryMember(t *testing.T) {
 	waits(t, all[0], all[2].PeerURL+" does not answer")
 	all[2].Launch()
 	waits(t, all[0], all[2].PeerURL+" has data")
-	all[0].AwaitLog("with --force-new-cluster")
+	all[0].AwaitLog("run `pando recover` on")
 	says(t, all[2], "/v2/keys/k", "", 200, value)
 }
 

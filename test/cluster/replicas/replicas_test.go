@@ -200,7 +200,7 @@ func TestReplicaOutlivesTheQuorum(t *testing.T) {
 	valueOf(v2(t, replica).Set(patiently(t), "/k", "1", client.SetOptions{}))(t)
 	voter.Kill()
 	replica.AwaitLog(t, "no quorum: only 0 of 1 voting members can be reached")
-	says(t, replica, "--no-sync member list", "name=m2", "role=replica", "Only 0 of 1 voting members", "Missing: m1", "--force-new-cluster")
+	says(t, replica, "--no-sync member list", "name=m2", "role=replica", "Only 0 of 1 voting members", "Missing: m1", "pando recover")
 	if _, err := v2(t, replica).Set(patiently(t), "/other", "1", client.SetOptions{}); err == nil || !strings.Contains(err.Error(), "Missing: m1") {
 		t.Errorf("a write: %v", err)
 	}

@@ -81,8 +81,8 @@ func comesBack(t *testing.T, c *cluster.Cluster, m *cluster.Member) {
 	awaitWrite(c, m)
 	m.AwaitLog("joined while this one was away")
 	_, since, _ := strings.Cut(m.Log(), "joined while this one was away")
-	if strings.Contains(since, "--force-new-cluster") {
-		t.Error("the log advises --force-new-cluster to a member that is behind")
+	if strings.Contains(since, "pando recover") {
+		t.Error("the log advises a recovery to a member that is behind")
 	}
 }
 

@@ -5,7 +5,6 @@ package virtual
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,7 +14,6 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/internal/wait"
-	"pando/test/harness/inprocess"
 )
 
 // ballast is the size of a value. An append has no room for two such values, so a catch-up takes several steps.
@@ -245,7 +243,6 @@ func (l *loss) followAdvice() string {
 	v := l.victim
 	text := fmt.Sprint(l.refusal, v.kill(), l.said(zap.WarnLevel))
 	l.recover(l.stale, l.holder)
-	moveAside := func() { inprocess.Must(l.t, os.Rename(v.dir, v.dir+".aside")) }
 	repair := func() { v.bootstrap = append(v.bootstrap, "--repair") }
 	join := func() { v.bootstrap = l.holder.joinFlags() }
 	for _, advice := range []struct {
@@ -254,9 +251,7 @@ func (l *loss) followAdvice() string {
 	}{
 		{"cannot fetch cluster info from peer urls", nil}, // the peers run now
 		{"Get a new token", []func(){join}},
-		{"directory aside, and start it with --join", []func(){moveAside, join}},
-		{"aside, list all members in --initial-cluster", []func(){moveAside, join, repair}},
-		{"aside, and start it with --repair", []func(){moveAside, repair}},
+		{"run `pando rejoin`", []func(){func() { v.orderRejoin(l.holder) }}},
 		{"--repair and an --initial-cluster", []func(){join, repair}},
 		{"--repair", []func(){repair}},
 	} {

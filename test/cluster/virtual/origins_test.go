@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"pando/internal/backup"
+	"pando/internal/host/fsys"
 	"pando/test/harness/inprocess"
 	"pando/test/harness/need"
 	harness "pando/test/harness/server"
@@ -134,6 +135,15 @@ func (m *member) joinFlags() []string {
 	var made struct{ Token string }
 	inprocess.Must(m.c.t, json.Unmarshal(m.insist("POST", "/v2/tokens", `{"ttl":3600}`, `"token"`), &made))
 	return []string{"--join", made.Token}
+}
+
+// orderRejoin leaves what `pando rejoin` leaves.
+func (m *member) orderRejoin(through *member) {
+	o := backup.Order{Keep: fmt.Sprint(m.starts), Join: through.peerURL(), SelfManaged: m.c.selfManaged}
+	if o.SelfManaged {
+		o.Join = through.joinFlags()[1]
+	}
+	inprocess.Must(m.c.t, o.Write(fsys.OS, m.dir))
 }
 
 // restoreAll stops every member, and replaces its data by one backup.

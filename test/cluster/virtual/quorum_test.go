@@ -105,7 +105,7 @@ func TestAdviceToForceIsNotInTheMessage(t *testing.T) {
 		}
 		c.pass(10)
 		advised := c.logs.FilterMessageSnippet("no quorum: ").FilterFieldKey("advice")
-		if advised.Len() == 0 || c.logged("--force-new-cluster") > 0 {
+		if advised.Len() == 0 || c.logged("pando recover") > 0 {
 			c.t.Error("the advice is not in its own field")
 		}
 	})

@@ -115,29 +115,24 @@ func (m *member) takeLock() int {
 
 func (c *cluster) mentionsOfForce() (count int) {
 	for _, e := range c.logs.All() {
-		count += strings.Count(fmt.Sprint(e.Message, e.ContextMap()), "--force-new-cluster")
+		count += strings.Count(fmt.Sprint(e.Message, e.ContextMap()), "`pando recover`")
 	}
 	return count
 }
 
 // followAdviceForOldCopy checks the error of a member that has stopped serving. An old copy has to
-// rejoin by the advice that comes before any mention of a force. Any other member stays out.
+// rejoin by the advice that comes before any mention of a recovery. Any other member stays out.
 func (m *member) followAdviceForOldCopy(ended string) {
 	c := m.c
 	c.t.Log("stopped serving:", ended)
-	first, _, mentionsForce := strings.Cut(ended, "--force-new-cluster")
-	var flags []string
-	switch {
-	case c.selfManaged && strings.Contains(first, "directory aside, and start it with --join"):
-	case !c.selfManaged && strings.Contains(first, "aside, list all members in --initial-cluster"):
-		flags = []string{"--repair"}
-	case mentionsForce:
-		c.t.Fatalf("%v gives no fitting advice before it advises a force: %s", m, ended)
+	switch first, _, mentionsRecovery := strings.Cut(ended, "`pando recover`"); {
+	case strings.Contains(first, "run `pando rejoin`"):
+	case mentionsRecovery:
+		c.t.Fatalf("%v gives no fitting advice before it advises a recovery: %s", m, ended)
 	default:
 		c.members = c.without(m)
 		return
 	}
-	inprocess.Must(c.t, os.Rename(m.dir, m.dir+".aside"))
-	m.bootstrap = c.without(m)[0].joinFlags()
-	m.start(flags...)
+	m.orderRejoin(c.without(m)[0])
+	m.start()
 }

@@ -23,8 +23,8 @@ func TestUnknownCandidateIsElected(t *testing.T) {
 		a.kill()
 		c.recover(away, added)
 		for _, e := range c.logs.FilterLoggerName(away.name + ".etcdserver").All() {
-			if strings.Contains(fmt.Sprint(e.Message, e.ContextMap()), "--force-new") {
-				c.t.Error("a member that is behind advises --force-new-cluster")
+			if strings.Contains(fmt.Sprint(e.Message, e.ContextMap()), "pando recover") {
+				c.t.Error("a member that is behind advises a recovery")
 			}
 		}
 		c.compare()

@@ -44,6 +44,8 @@ export /d --to-etcd3 URL/copy | "written":3
 backup b.snap | "file":"b.snap"
 inspect b.snap | "v3":{
 restore b.snap --data-dir restored | {"dataDir":"restored"}
+recover b.snap --data-dir restored | {"dataDir":"restored","keep":"restored/.keep/
+rejoin http://localhost:2380 --data-dir restored | {"dataDir":"restored","keep":"restored/.keep/
 dump-log --data-dir DIR | /d/a
 rm /d/e | "action":"delete"
 undo /d --from b.snap --yes | "created":1

@@ -28,6 +28,7 @@ var correctLines = map[string]string{
 	"cp": "-r DIR NEW", "mv": "-r DIR NEW", "import": "--prune --to DIR FILE", "undo": "DIR --before INDEX",
 	"mirror": "--once --prune SOURCE DESTINATION", "share": "--keep v2 DIR",
 	"backup": "NEW", "restore": "BACKUP --data-dir NEW",
+	"recover": "BACKUP --data-dir DATA-DIR", "rejoin": "PEER-URL --data-dir DATA-DIR",
 	"lock": "--ttl 1h NEW -- touch NEW", "elect": "--ttl 1h NEW VALUE -- touch NEW",
 	"member add": "NEW PEER-URL", "member update": "ID PEER-URL",
 	"user add": "NEW", "user grant": "NAME --roles ROLE", "user revoke": "NAME --roles dev",

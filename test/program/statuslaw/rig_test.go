@@ -143,6 +143,8 @@ func (a *attempt) draw(kind string) word {
 	case "BACKUP":
 		a.writeFile(name, clitest.Run(a.t, a.server, "-u root:pw backup -"))
 		w.trace = ""
+	case "DATA-DIR":
+		must.Succeed(a.t, os.Mkdir(filepath.Join(a.dir, name), 0o700))
 	case "NAME", "ROLE":
 		must.Succeed(a.t, accounts.AddUser(ctx, name, "pw"), accounts.GrantUser(ctx, name, []string{"dev"}),
 			accounts.AddRole(ctx, name), accounts.GrantRole(ctx, name, client.Grants{Read: []string{"/a"}}))

@@ -81,7 +81,7 @@ var readers = append([]string{"export", "backup", "health", "exec-watch"}, clite
 
 // noClients are the commands that take no endpoints.
 var noClients = []string{
-	"serve", "local", "token", "cert", "env", "restore", "inspect", "dump-log", "help", "version", "completion",
+	"serve", "local", "token", "cert", "env", "restore", "recover", "rejoin", "inspect", "dump-log", "help", "version", "completion",
 }
 
 // command is a row with what the help says.

@@ -35,6 +35,7 @@ func holdDirectories(cfg *config.Config) []*datadir.Held {
 
 // Close lets go of the directories, after the member or its wait has ended.
 func (s *Start) Close() {
+	_ = s.lock.Close() // it may be nil
 	for _, dir := range s.dirs {
 		dir.Close()
 	}

@@ -77,11 +77,11 @@ func (d directory) checkCA() error {
 		"If only %s is lost, copy ca.crt and ca.key there from another member"
 	switch dir := d.cfg.DataDir; {
 	case !d.HasCA && d.cfg.Enrollment.Join != "":
-		return fmt.Errorf(refusal, dir, ". To join, move it aside and start again", enroll.DirOf(dir))
+		return fmt.Errorf(refusal, dir, ". To join, run `pando rejoin`", enroll.DirOf(dir))
 	case !d.HasCA && !(d.Restored && d.cfg.Enrollment.Init):
 		return fmt.Errorf(refusal, dir, ", so these flags are refused. Start it as before, or give an "+
-			"empty --data-dir. To move its keys, `pando restore` it into an empty directory and start "+
-			"that with --init", enroll.DirOf(dir))
+			"empty --data-dir. To move its keys, run `pando recover DIR --data-dir DIR` on it, and start "+
+			"with --init", enroll.DirOf(dir))
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func (d directory) checkLostLog() error {
 	hasNoPlace := d.cfg.Enrollment.Join != "" && !d.Admitted
 	if (d.Begun && !cutShort || hasNoPlace) && !d.successor {
 		return fmt.Errorf("this member's log is missing from %s. If it is lost and the cluster still "+
-			"runs, move %s aside and start with --join TOKEN", d.cfg.WALDir, d.cfg.DataDir)
+			"runs, run `pando rejoin`", d.cfg.WALDir)
 	}
 	return nil
 }

@@ -53,13 +53,13 @@ func (s signs) refusal(f founder) error {
 	case f.alone && f.repair && !f.selfManaged: // a new CA would keep the callers out
 		return fmt.Errorf("%w, because it has had data: its last scheduled backup is %s. If the data is "+
 			"elsewhere, mount its disk or name it with --data-dir. If no cluster is left, stop this member, "+
-			"move %s aside, and `pando restore` that backup, or a later one of your own. To begin anew, "+
-			"move the backups away, and restart", ErrAwaitPeers, s.ownBackup, f.dir)
+			"and `pando recover` that backup, or a later one of your own. To begin anew, "+
+			"move the backups away, and restart", ErrAwaitPeers, s.ownBackup)
 	}
 	return fmt.Errorf("%sthis member has had data: its last scheduled backup is %s. If the data is "+
-		"elsewhere, mount its disk or name it with --data-dir. If the cluster still runs, %s. Otherwise "+
-		"`pando restore` that backup, or a later one of your own. To begin anew, move the backups away",
-		begins, s.ownBackup, f.toRejoin())
+		"elsewhere, mount its disk or name it with --data-dir. If the cluster still runs, run `pando rejoin`. Otherwise "+
+		"`pando recover` that backup, or a later one of your own. To begin anew, move the backups away",
+		begins, s.ownBackup)
 }
 
 func (f founder) besideData() string {
@@ -74,13 +74,6 @@ func (f founder) besideRival() string {
 	return "To join that cluster, run `pando member add` there, and start this member with the flags that " +
 		"it prints. " + repairAdvice(f.noRepair, "If this member has lost its disk, start it with --repair") +
 		". To begin anew, first stop the members of that cluster"
-}
-
-func (f founder) toRejoin() string {
-	if f.selfManaged {
-		return "start with --join TOKEN"
-	}
-	return "list all members in --initial-cluster, and add --initial-cluster-state existing and --repair"
 }
 
 func (s *Start) founder(alone bool) founder {
@@ -181,7 +174,7 @@ func (s *Start) warnOfOtherData() {
 	case own != "": // the member waits, and says why
 	case other != "":
 		s.log.Warn(begins + other + " is a backup of an earlier one: " +
-			"`pando restore` that file, or a later backup of your own")
+			"stop it, and `pando recover` that file, or a later backup of your own")
 	case len(nearby) > 0:
 		s.log.Warn(begins + strings.Join(nearby, " or ") + " has a member's data: " +
 			"to go on with that, name it with --data-dir")

@@ -63,7 +63,7 @@ func (s *Start) giveWay(ended *repair.Refounded) (*repair.Applicant, error) {
 	if err := s.Journal.RecordRefounding(ended); err != nil {
 		return nil, errors.Join(ended, err)
 	}
-	const abandon = "To abandon that cluster instead, stop its members, and start this server once with --force-new-cluster"
+	const abandon = "To abandon that cluster instead, stop its members, and run `pando recover` on this server"
 	dir := s.Config.DataDir
 	if s.Config.Repair && s.noRepair == "" {
 		s.log.Warn(ended.Error()+". It asks that cluster for a repair, which keeps the writes that it has "+
@@ -71,9 +71,8 @@ func (s *Start) giveWay(ended *repair.Refounded) (*repair.Applicant, error) {
 		return s.applicant(repair.Empty), nil
 	}
 	return nil, fmt.Errorf("%w. %s has only the writes that it has accepted meanwhile. If its disk is not "+
-		"mounted, mount it. Otherwise move the directory aside, remove the member from that cluster, add "+
-		"it again, and start it with the flags that `member add` prints. %s. %s",
-		ended, dir, repairAdvice(s.noRepair, "--repair does all that"), abandon)
+		"mounted, mount it. Otherwise run `pando rejoin`. %s. %s",
+		ended, dir, repairAdvice(s.noRepair, "With --repair, the member rejoins by itself"), abandon)
 }
 
 // checkRepair says why damaged data has to stay where it is.

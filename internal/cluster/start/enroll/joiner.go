@@ -56,7 +56,8 @@ const (
 	retryPause     = 500 * time.Millisecond // at least, and at most twice that
 )
 
-var errOtherCA = errors.New("the token is wrong for this cluster: the fingerprint of its CA is not the one in the token, " +
+// ErrOtherCA says that a peer port has no certificate of the expected CA.
+var ErrOtherCA = errors.New("the token is wrong for this cluster: the fingerprint of its CA is not the one in the token, " +
 	"so the secret was not sent. Get a new token with `pando token`")
 
 // joiner asks the members that a token names.
@@ -92,7 +93,7 @@ func (j *joiner) verify(state tls.ConnectionState) error {
 	chain := state.PeerCertificates
 	i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return ca.FingerprintOf(c) == j.token.CA })
 	if i < 0 {
-		return errOtherCA
+		return ErrOtherCA
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(chain[i])
@@ -133,11 +134,11 @@ func (j *joiner) join(ctx context.Context, cfg *config.Config) (*welcome, error)
 // right one answers: an address may have been given to another machine.
 func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, final bool, failures error) {
 	machine, unlisted := netaddr.Read()
-	own := membership.ChooseURLs(cfg, machine, membership.URLs{}, j.token.urls()).Peer
+	own := membership.ChooseURLs(cfg, machine, membership.URLs{}, j.token.URLs()).Peer
 	if own == nil {
 		return nil, false, errors.Join(errors.New("this machine has no address yet"), unlisted)
 	}
-	others := slices.DeleteFunc(j.token.urls(), func(url string) bool { return slices.Contains(own, url) })
+	others := slices.DeleteFunc(j.token.URLs(), func(url string) bool { return slices.Contains(own, url) })
 	if len(others) == 0 {
 		return nil, true, fmt.Errorf("the token names only this machine, %s: get a new token with `pando token` on another member", own[0])
 	}
@@ -151,7 +152,7 @@ func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, f
 		answered = answered || status != 0
 		failures = errors.Join(failures, fmt.Errorf("%s: %w", url, err))
 	}
-	return nil, !answered && errors.Is(failures, errOtherCA), failures
+	return nil, !answered && errors.Is(failures, ErrOtherCA), failures
 }
 
 func (j *joiner) ask(ctx context.Context, url string, asks application) (*welcome, error) {

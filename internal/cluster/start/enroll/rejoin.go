@@ -23,7 +23,7 @@ func (id *Identity) TokenURLs() []string {
 	if id.token == nil || id.hasForeignToken() {
 		return nil
 	}
-	return id.token.urls()
+	return id.token.URLs()
 }
 
 // A damaged member is repaired at its listed peer URLs without a token. At other ones it could be a
@@ -59,7 +59,7 @@ func (id *Identity) AskAboutToken(ctx context.Context, v *store.View, cluster ui
 		return "", true
 	}
 	j := newJoiner(token, id.start)
-	for at := range peer.All(ctx, client.Limit(inquiryTimeout), token.urls(), func(ctx context.Context, url string) (string, error) {
+	for at := range peer.All(ctx, client.Limit(inquiryTimeout), token.URLs(), func(ctx context.Context, url string) (string, error) {
 		if !id.hasForeignToken() {
 			if r, err := client.Members(ctx, url); err != nil || r.Cluster == cluster {
 				return "", err
@@ -82,7 +82,7 @@ func (j *joiner) inquire(ctx context.Context, url string) (string, error) {
 	if peer.StatusOf(err) == http.StatusBadRequest {
 		return url, nil
 	}
-	if refusesToken(err) || errors.Is(err, errOtherCA) {
+	if refusesToken(err) || errors.Is(err, ErrOtherCA) {
 		return "", nil
 	}
 	return "", err

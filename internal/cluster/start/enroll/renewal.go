@@ -39,8 +39,7 @@ func (id *Identity) renewAtStart() error {
 	for _, p := range []ca.Pair{ca.MemberPair, ca.ServerPair} {
 		if c := id.Dir.Usable(p, id.issuer); c == nil || host.Now().After(c.NotAfter) {
 			return fmt.Errorf("%s is missing or has expired, and cannot be renewed: %w. If the clock is wrong, set it. "+
-				"Otherwise copy ca.key from another member into %s, or move the data directory aside "+
-				"and start with the same --name and --join TOKEN", id.Dir.CertFile(p), err, id.Dir)
+				"Otherwise copy ca.key from another member into %s, or run `pando rejoin`", id.Dir.CertFile(p), err, id.Dir)
 		}
 	}
 	id.warnOfRenewal(err)

@@ -44,7 +44,7 @@ func unsecured(t *testing.T) (*inprocess.Member, *Service, *Token) {
 func apply(t *testing.T, s *Service, token *Token, name string) (w welcome, err error) {
 	client := inprocess.Hosts{"m1.invalid:2380": s.GuardPeerPort(nil)}.Client().HTTP
 	asks := application{token.Secret[:], name, inprocess.URLs(2)}
-	err = call(t.Context(), client, http.MethodPost, token.urls()[0]+access.JoinPath, asks, &w)
+	err = call(t.Context(), client, http.MethodPost, token.URLs()[0]+access.JoinPath, asks, &w)
 	return w, err
 }
 

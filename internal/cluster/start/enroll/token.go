@@ -46,8 +46,8 @@ func (t *Token) hash() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// urls are the peer URLs of its addresses.
-func (t *Token) urls() (urls []string) {
+// URLs are the peer URLs of its addresses.
+func (t *Token) URLs() (urls []string) {
 	for _, address := range t.Addresses {
 		urls = append(urls, "https://"+address)
 	}

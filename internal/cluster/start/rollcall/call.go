@@ -93,7 +93,7 @@ func (m *Monitor) guesses(self peer.Identity) (urls []string) {
 
 // call greets the URLs, and then those that the replies point to.
 func (m *Monitor) call(ctx context.Context, c *call) (a answers) {
-	a = answers{Others: len(c.routes), Unreplicated: m.unreplicated, Rejoin: m.start.RejoinAdvice()}
+	a = answers{Others: len(c.routes), Unreplicated: m.unreplicated}
 	var inquiry sync.WaitGroup
 	if !m.tokenSettled {
 		inquiry.Go(func() {

@@ -196,8 +196,7 @@ func (e *EarlierClusterWatch) report(c claim) {
 	e.seldom.Do(func() {
 		e.log.Warn("a member of an earlier cluster at "+e.EarlierCluster()+" takes this server for its peer. "+
 			"This server keeps serving its own keys (docs/reference/troubleshooting.md#two-clusters)",
-			logging.Advice("If that cluster was abandoned, stop its members. To rejoin it instead, stop this server. Then "+
-				e.start.RejoinAdvice()))
+			logging.Advice("If that cluster was abandoned, stop its members. To rejoin it instead, stop this server, and run `pando rejoin`"))
 	})
 }
 

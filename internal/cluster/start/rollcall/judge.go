@@ -18,8 +18,6 @@ type answers struct {
 	Replies []peer.Reply
 	// Unreplicated is nil unless the only voter has yet to reach a replica.
 	Unreplicated *bootstrap.Position
-	// Rejoin is the advice for an old copy.
-	Rejoin string
 	// MayBeUnmounted says that most voters have not had another mark for as long as mountPatience.
 	MayBeUnmounted bool
 	// TokenAcceptedAt is the address of another cluster that accepts the token of --join.
@@ -35,23 +33,22 @@ func (a answers) refusal(dir string) error {
 		return fmt.Errorf("most members have founded this cluster again, on empty disks or from a "+
 			"backup: %s. %s may have the only copy of the earlier keys, and is kept as it is. If their "+
 			"disks are only not mounted, mount them. Otherwise, to bring the keys back, stop those members, "+
-			"start this one with --force-new-cluster, and add them again (docs/reference/troubleshooting.md)",
+			"run `pando recover` here, and `pando rejoin` on them (docs/reference/troubleshooting.md)",
 			strings.Join(refounded, ", "), dir)
 	case stronger >= 0:
 		return fmt.Errorf("%s has the data of a member that is running at %s: one of the two is a copy, "+
 			"so this one ends. Keep its data if both have taken writes. To move that member, stop it "+
-			"first. To make this machine a further member, move the directory aside and join under "+
-			"another name", dir, twins[stronger].At)
+			"first. To make this machine a further member, give it another name, and run `pando rejoin`", dir, twins[stronger].At)
 	case a.TokenAcceptedAt != "":
 		return fmt.Errorf("the token of --join is for the cluster at %s, but %s has the data of another "+
-			"cluster. To join, move that directory aside and start on an empty one. To stay in its "+
+			"cluster. To join, run `pando rejoin` with that token. To stay in its "+
 			"cluster, drop --join and give --data-dir", a.TokenAcceptedAt, dir)
 	case len(twins) == 0 && a.ahead() != "":
 		return fmt.Errorf("%s is an old copy: the member at %s has later writes, which this one would "+
 			"drop. Keep the directory, which has any writes that the copy has accepted. "+
-			"If the other members have a leader, %s. Otherwise start the newer copy of this member. "+
-			"Only if that copy is lost, and the others cannot elect a leader, start the other member with "+
-			"--force-new-cluster", dir, a.ahead(), a.Rejoin)
+			"If the other members have a leader, run `pando rejoin`. Otherwise start the newer copy of this member. "+
+			"Only if that copy is lost, and the others cannot elect a leader, run `pando recover` on the other member",
+			dir, a.ahead())
 	}
 	return nil
 }

@@ -257,7 +257,7 @@ func (m *Monitor) conclude(ctx context.Context, c *call, a answers) error {
 			"that could lose acknowledged writes",
 			logging.Advice("If its disk is not mounted, mount it. Otherwise start the other members: this member "+
 				"votes again when it has caught up with their leader. Only if too few members have data, "+
-				"start the newest with --force-new-cluster"))
+				"run `pando recover` on the newest"))
 	}
 	answeredAt, unreachable := reach(a)
 	if unreachable || len(answeredAt) > 0 {

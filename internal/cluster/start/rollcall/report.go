@@ -82,7 +82,7 @@ func (r *report) otherCluster(other peer.Reply, self peer.Identity, cfg *config.
 	advice := zap.Skip()
 	if self.Blank && hasRunIn(other, cfg.Name, cfg.AdvertisePeer) { // the flags do not give the IDs of a restored or grown cluster
 		text += ". This member has run in that cluster"
-		advice = logging.Advice("To rejoin it, stop this member, move its directory aside, and start it with --repair")
+		advice = logging.Advice("To rejoin it, stop this member, and run `pando rejoin`")
 	} else if other.Cluster != self.Cluster && !cfg.SelfManaged() {
 		text += ". New or restored members all need the same --initial-cluster and --initial-cluster-token"
 	}
@@ -106,7 +106,7 @@ func (r *report) quorum(view *store.View, routes map[uint64][]string, a answers,
 	}
 	level := zap.WarnLevel
 	advice := "Start them, or check the network. Only if you have seen that their machines are off for good, " +
-		"start one survivor with --force-new-cluster"
+		"run `pando recover` on one survivor"
 	if listed, _ := view.Member(a.Self.Member); !a.Self.Listed {
 		advice = fmt.Sprintf("Start them. This member has moved from %s to %s; if they have moved too, give one member its "+
 			"old address back, or make their names resolve here", strings.Join(listed.PeerURLs, ","), strings.Join(a.Self.URLs, ","))

@@ -34,9 +34,9 @@ func (d Mismatch) troubles(m *Member) []trouble {
 		label: "separate cluster", applies: d.RunsAlone,
 		text: m.called() + " is a cluster of its own, although its --initial-cluster lists other members",
 		help: "Its data directory is from an earlier start or a restore, and overrules that flag. " + choose +
-			" Stop all members outside the chosen cluster, move their data directories aside, and keep those. " +
+			" Stop all members outside the chosen cluster. " +
 			"Then, for each stopped member, run `pando member add NAME PEER-URL` unless it was added before, " +
-			"and start it with --initial-cluster-state existing. A server that should be alone needs no --initial-cluster.",
+			"and `pando rejoin` on its machine. A server that should be alone needs no --initial-cluster.",
 		page: "reference/troubleshooting.md#a-member-is-a-cluster-of-its-own",
 	}, {
 		note: true, applies: configured != "" && !d.RunsAlone, // a host name may stand for the listed address

@@ -33,7 +33,7 @@ func TestDamagedMemberNeverServes(t *testing.T) {
 	alter(t, m, good, bad)
 	m.Launch()
 	neverServes(t, m)
-	m.AwaitLog("Remove it from the cluster")
+	m.AwaitLog("run `pando rejoin`")
 	server.AwaitAnswer(t, m.Endpoint+"/v2/keys/k", 503, "differs from the majority")
 	server.AwaitAnswer(t, m.Endpoint+"/v2/snapshot", 503, "differs from the majority")
 	server.AwaitAnswer(t, m.Endpoint+"/health?serializable=true", 503, "ALARM CORRUPT")

@@ -53,8 +53,8 @@ func Stalemate(own Status, answers []Status) string {
 		cure = fmt.Sprintf("Start %v. If that is not possible", silent)
 	}
 	return fmt.Sprintf("the cluster waits for a sound member that can lead: %s has stopped at entry %d, and the quarantined %v "+
-		"cannot give it a snapshot. %s, stop all members and keep their directories. Then restore a backup, or start %s with "+
-		"--force-new-cluster, which gives up the later writes", best, sound, quarantined, cure, best.Name)
+		"cannot give it a snapshot. %s, stop all members and keep their directories. Then run `pando recover` on %s, "+
+		"which gives up the later writes", best, sound, quarantined, cure, best.Name)
 }
 
 // lostQuorum reports whether so many voters wait for a repair that the rest can never elect a leader.

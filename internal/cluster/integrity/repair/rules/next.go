@@ -53,7 +53,7 @@ func Next(a Applicant, answers []Status) Ruling {
 	case a.lostQuorum(answers):
 		return Wait.Because("too few members have data to elect a leader: %s. That data may be the only copy, so keep it. "+
 			"Mount the disks that are missing. If they are lost, "+
-			"start the member that has the newest data with --force-new-cluster, and add the others again",
+			"run `pando recover` on the member that has the newest data, and `pando rejoin` on the others",
 			cmp.Or(strings.Join(missing, "; "), "this member has none"))
 	case a.Blank != "" && !slices.ContainsFunc(answers, func(s Status) bool { return s.Blank == "" }):
 		return Wait.Because("no member leads, and a new cluster needs an answer from every member: %s", strings.Join(missing, "; "))

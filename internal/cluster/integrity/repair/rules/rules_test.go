@@ -109,7 +109,7 @@ func TestFounding(t *testing.T) {
 		"u2 waits":           {[]Status{blank, {At: "u2"}}, Wait},
 		"u2 has data":        {[]Status{blank, founder("an earlier directory")}, Wait},
 		"has data":           {[]Status{blank, founder("three", member(3))}, Wait},
-		"with --force-new":   {[]Status{blank, running(2)}, Wait},
+		"`pando recover`":    {[]Status{blank, running(2)}, Wait},
 		"no member leads: u": {[]Status{running(2)}, Wait},
 		"different clusters": {[]Status{leader, other}, Wait},
 		"earlier release":    {[]Status{{At: "u1", Older: true}}, WithoutRepair},
