@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"pando/internal/wait"
+	"pando/test/harness/inprocess"
 )
 
 // ballast is the size of a value. An append has no room for two such values, so a catch-up takes several steps.

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
-	"pando/test/harness/inprocess"
 	"pando/test/harness/must"
 	"pando/test/harness/need"
 	harness "pando/test/harness/server"

@@ -5,6 +5,7 @@
 package manual
 
 import (
+	_ "embed"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -60,10 +61,14 @@ func All(t testing.TB) (all []Code) {
 	return all
 }
 
-// Find returns the block with a name. Several blocks of one page may share a name, and are then joined.
+//go:embed retired.md
+var retired string
+
+// Find returns the block with a name, from the manual or from retired.md. Several blocks of one page may
+// share a name, and are then joined.
 func Find(t testing.TB, name string) Code {
 	t.Helper()
-	parts := slices.DeleteFunc(All(t), func(c Code) bool { return c.Name != name })
+	parts := slices.DeleteFunc(append(All(t), Parse("retired.md", retired)...), func(c Code) bool { return c.Name != name })
 	if len(parts) == 0 {
 		t.Fatalf("the manual has no block with the name %s", name)
 	}

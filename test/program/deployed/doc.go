@@ -12,6 +12,7 @@
 //   - A server starts inside the sandbox of its systemd unit before its disk is mounted.
 //   - A single server grows to three members, which are rebooted. The recipes for emergencies run with
 //     the data on a mount point.
+//   - A secure cluster, and one that has moved from etcd, follow the recipe of `pando recover`.
 //   - The unit restarts a server that has exited.
 //   - A secure cluster of the last release is upgraded while Patroni uses it.
 //

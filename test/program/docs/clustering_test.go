@@ -131,6 +131,8 @@ func (h *host) serves() {
 var (
 	id     = regexp.MustCompile(`\b[0-9a-f]{13,16}\b`)
 	logEnd = regexp.MustCompile(`term (\d+), entry (\d+)`)
+	// ordered is what `pando recover` and `pando rejoin` print. The pages leave it out.
+	ordered = regexp.MustCompile(`the next start moves .*\nnext: .*`)
 )
 
 // session runs the commands of the page, whose prompts name the host, in the order in which they stand there.
@@ -212,7 +214,7 @@ func (s *session) compare(step manual.Step, got string) {
 		return
 	}
 	masked := func(text string) string { return logEnd.ReplaceAllString(id.ReplaceAllString(text, "ID"), "END") }
-	if masked(got) != masked(want) {
+	if masked(ordered.ReplaceAllString(got, "")) != masked(want) {
 		s.t.Fatalf("%s$ %s\ngot  %s\nwant %s", step.Machine, step.Command, got, want)
 	}
 	actual := id.FindAllString(got, -1)
@@ -255,6 +257,10 @@ func TestClustering(t *testing.T) {
 
 	s.do(replaced, ": >/etc/default/pando")
 	s.follow("replace-by-hand")
+	replaced.await("pando --no-sync get /x", "1")
+	replaced.await(countVoters, "4")
+
+	s.follow("replace-by-url")
 	replaced.await("pando --no-sync get /x", "1")
 	replaced.await(countVoters, "4")
 

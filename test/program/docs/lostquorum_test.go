@@ -46,7 +46,7 @@ func latest(outputs map[string]string) (machine string) {
 	return machine
 }
 
-// TestLostQuorum follows "When most members are lost". Of the two survivors, only node2 has the last writes.
+// TestLostQuorum follows the forced start of 1.15.0's manual. Of the two survivors, only node2 has the last writes.
 func TestLostQuorum(t *testing.T) {
 	need.Long(t)
 	for name, kind := range map[string]struct {

@@ -44,7 +44,7 @@ func TestRecipesStopAtTheirFirstFailure(t *testing.T) {
 		"make-bucket", "install-bucket-secrets", "restore-file", "install-unit", "run-container", "upgrade-package",
 		"back-to-etcd", "undo-move", "compose", "helm-tls", "helm-bucket", "helm-backup", "helm-restore-bucket",
 		"helm-restore-file", "patch-etcd-pod", "restore-control-plane", "copy-directory", "copy-secure-directory", "rescue",
-		"back-to-etcd-in-place", "move-to-disk",
+		"back-to-etcd-in-place", "move-to-disk", "compose-recover",
 	} {
 		dir, recipe := t.TempDir(), mockPrograms+manual.Block(t, name)
 		must.Succeed(t, os.MkdirAll(dir+"/etc/default", 0o700))

@@ -3,10 +3,13 @@
 package image
 
 import (
+	"fmt"
 	"os/exec"
+	"strings"
 	"testing"
 
 	sh "pando/test/harness/containers"
+	"pando/test/harness/manual"
 	"pando/test/harness/server"
 )
 
@@ -64,4 +67,36 @@ func TestComposeSecure(t *testing.T) {
 
 	sh.Must(t, "docker-compose --profile secure down; "+up+"first second third")
 	holds(t, "pando_third_1")
+}
+
+// The recipe runs with docker-compose 1, which has no --wait. The volume of third is lost.
+func TestComposeRecovers(t *testing.T) {
+	serveCompose(t, "first", "second", "third")
+	sh.Must(t, up+"first")
+	awaitHealthy(t, "pando_first_1")
+	sh.Must(t, "PANDO_JOIN=$(docker-compose exec -T first pando token) "+up+"second third")
+	write(t, "pando_second_1")
+	holds(t, "pando_third_1")
+	sh.Must(t, "podman rm --force pando_third_1 && podman volume rm pando_third")
+
+	recipe := strings.NewReplacer("docker compose up --detach", up, "docker compose", "docker-compose", "--rm", "--rm -T",
+		"--wait second", "second && until docker-compose exec -T second pando health; do sleep 1; done")
+	sh.Must(t, recipe.Replace(manual.Block(t, "compose-recover")))
+	holds(t, "pando_first_1")
+	holds(t, "pando_third_1")
+	sh.Await(t, "docker-compose exec -T third pando status", "3 of 3 members")
+}
+
+func TestComposeRecoversWithEtcdsFlags(t *testing.T) {
+	serveCompose(t, "node1", "node2", "node3")
+	sh.Must(t, up)
+	write(t, "pando_node1_1")
+	sh.Must(t, "docker-compose stop && docker-compose run --rm -T node1 recover --data-dir /data && "+up+"node1")
+	holds(t, "pando_node1_1")
+	for _, name := range []string{"node2", "node3"} {
+		sh.Must(t, fmt.Sprintf("docker-compose exec -T node1 pando member add %s http://%[1]s:2380 && "+
+			"docker-compose run --rm -T %[1]s rejoin http://node1:2380 --data-dir /data && %s %[1]s", name, up))
+		holds(t, "pando_"+name+"_1")
+	}
+	sh.Await(t, "docker-compose exec -T node3 pando status", "3 of 3 members")
 }
