@@ -4,6 +4,7 @@
 // A Pando with a wrong clock does not change the primary.
 // In a shared directory, members of both kinds keep one database, and move from etcd: to etcd3: while it runs.
 // A database also stays writable while the members of a running etcd are exchanged for Pandos.
+// A database never has two primaries while its Pandos are recovered from a survivor or a backup.
 //
 // The test needs root, to give each PostgreSQL a process namespace that can be killed as a whole.
 //

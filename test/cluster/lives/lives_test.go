@@ -33,17 +33,17 @@ var harmlessSeeds = []uint64{
 	firstHarmlessSeed + 10689, firstHarmlessSeed + 27678,
 }
 
-// ciSeeds add one life each in which members join, are repaired, and are restored from a bucket.
-var ciSeeds = slices.Concat(plainSeeds, []uint64{managedSeed, firstRepairSeed + 1, firstBucketSeed})
+// ciSeeds add one life each in which members join, are repaired, are restored from a bucket, and are recovered.
+var ciSeeds = slices.Concat(plainSeeds, []uint64{managedSeed, firstRepairSeed + 1, firstBucketSeed, firstRecoverySeed + 1})
 
 // fullSeeds run only with the build tag full, which also adds one fresh seed.
-var fullSeeds = slices.Concat(mixedSeeds, machineSeeds, []uint64{firstBucketSeed + 1}, harmlessSeeds)
+var fullSeeds = slices.Concat(mixedSeeds, machineSeeds, []uint64{firstBucketSeed + 1, firstRecoverySeed}, harmlessSeeds)
 
 // TestLives runs the seeds above, or PANDO_LIVES_SEED. With PANDO_LIVES_TIME it runs lives until the
 // time is up or one fails: the seeds from PANDO_LIVES_SEED on, or else random ones of each kind in turn.
 func TestLives(t *testing.T) {
 	kinds := []uint64{
-		firstBucketSeed, firstHarmlessSeed, firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0,
+		firstRecoverySeed, firstBucketSeed, firstHarmlessSeed, firstRepairSeed, firstMachineSeed, firstManagedSeed, firstMixedSeed, 0,
 	}
 	random := seeds.Rand(t)
 	next := func(i int) uint64 { return kinds[i%len(kinds)] + uint64(random.Uint32()) }

@@ -123,6 +123,9 @@ type plan struct {
 }
 
 func planOf(seed uint64) plan {
+	if seed >= firstRecoverySeed {
+		return recoveryPlanOf(seed)
+	}
 	if seed >= firstBucketSeed {
 		return bucketPlanOf(seed)
 	}
