@@ -27,6 +27,7 @@ func TestMountInsideTheMemberIsRefused(t *testing.T) {
 }
 
 func TestLogOnAnotherDisk(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	disk := server.SmallDisk(t, "256m")
 	a := startCluster(t, false, 1, func(m *machine) { m.Options.Args = []string{"--wal-dir", disk} })[0]

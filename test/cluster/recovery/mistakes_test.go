@@ -152,6 +152,7 @@ func TestWaitingMemberCountsAsRunning(t *testing.T) {
 }
 
 func TestRejoinOfTheOtherKind(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	plain, secure := startCluster(t, false, 1)[0], startCluster(t, true, 1)[0]
 	token := secure.Token(t)
@@ -168,6 +169,7 @@ func TestRejoinOfTheOtherKind(t *testing.T) {
 
 // The last survivor is told to rejoin. Its data comes back from where the start has put it.
 func TestMistakenRejoin(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := startCluster(t, false, 1)[0]
 	last := a.write("last")

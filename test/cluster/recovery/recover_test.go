@@ -89,6 +89,7 @@ func TestBackup(t *testing.T) {
 
 // The new machines have no settings for a secure cluster, except for the URLs.
 func TestSavedCA(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	old := startCluster(t, true, 1)[0]
 	file, program := old.backup(), old.client()
@@ -107,6 +108,7 @@ func TestSavedCA(t *testing.T) {
 
 // A service with --init has started on the new disk before the operator came, and has made another CA.
 func TestSavedCAReplacesAnother(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	all := []*machine{startCluster(t, true, 1)[0], startCluster(t, true, 1)[0]}
 	old, a := all[0], all[1]
@@ -119,6 +121,7 @@ func TestSavedCAReplacesAnother(t *testing.T) {
 }
 
 func TestNewCA(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := startCluster(t, true, 1)[0]
 	thief := a.client()
@@ -133,6 +136,7 @@ func TestNewCA(t *testing.T) {
 }
 
 func TestReplicaSurvives(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	all := startCluster(t, true, 2)
 	voter, replica := all[0], all[1]
@@ -147,6 +151,7 @@ func TestReplicaSurvives(t *testing.T) {
 
 // The cluster still lists the member, so no removal and no addition is needed.
 func TestRejoinReplacesAMember(t *testing.T) {
+	need.Long(t)
 	forBothKinds(t, func(t *testing.T, secure bool) {
 		all := startCluster(t, secure, 3)
 		a, c := all[0], all[2]
@@ -169,6 +174,7 @@ func TestRejoinReplacesAMember(t *testing.T) {
 
 // The backup is older than the first v3 write.
 func TestBackupWithoutV3(t *testing.T) {
+	need.Long(t)
 	t.Parallel()
 	a := newMachine(t, "a", false)
 	a.start()
