@@ -41,12 +41,7 @@ func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, e
 	if IsCode(err, CodeUnauthorized) {
 		return nil, fmt.Errorf("%w: the lock needs the right to read and write %s and the keys below it", err, w.dir)
 	}
-	timedOut := ctx.Err() == context.DeadlineExceeded && errors.Is(err, context.Cause(ctx))
-	if timedOut && !w.sawRival {
-		unknown := fmt.Errorf("no member has said whether the lock is free: %w", err)
-		return nil, &UnavailableError{Failures: []error{unknown}}
-	}
-	return l, err
+	return l, explainTimeout(ctx, err, w.sawRival)
 }
 
 // waiter is one call of Lock.

@@ -147,6 +147,8 @@ async function manualWithoutItsSlash({ page, url }) {
   await page.waitForURL(url + '/ui/manual/security.md');
   assert.equal(await page.locator('article a[href^="../"]').count(), 0);
   assert.equal((await page.request.get(url + '/ui/manual/images/ui.png')).headers()['content-type'], 'image/png');
+  await page.goto(url + '/ui/manual/reference/troubleshooting.md');
+  await page.locator('#a-member-cannot-be-reached + table').getByText('no response within').waitFor();
 }
 
 runCases([proposedTime, twoRequestsAreNoRename, aLongTransaction, aTTLWithAnExponent, aTTLAfterASave, lineEndsOfAnEarlierValue],
