@@ -17,7 +17,8 @@ import (
 // records is the bucket that says what entries did to the v2 side, by their index. A start replays
 // the v2 side from a snapshot, and the database, which is further ahead, cannot carry out those
 // entries again. Each member drops records when its own snapshots allow it, so the bucket differs
-// between members. etcd ignores it. The record of a refused end of a share is a key: see FirstLeased.
+// between members. etcd ignores it. The record of a refused end of a share holds the name of the
+// leased key: see FirstLeased.
 //
 // The last record that was dropped stays as an empty one, which shows how far records are missing.
 type records struct{}

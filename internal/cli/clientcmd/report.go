@@ -158,6 +158,8 @@ func advise(s *session.Session, cmd *command, err error) string {
 			"Empty the queue before you add to it."
 	case refused.Code == client.CodeNodeExists && cmd.name == "mk":
 		return "To overwrite a value, use `pando set`."
+	case refused.Code == client.CodeTestFailed && cmd.name == "share": // its cause has the remedy
+		return ""
 	case refused.Code == client.CodeKeyNotFound && cmd.name == "update":
 		return "To create the key, use `pando set`."
 	}

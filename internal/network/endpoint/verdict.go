@@ -53,6 +53,8 @@ func VerdictOf(r Response) Verdict {
 	switch {
 	case r.Status < http.StatusMultipleChoices:
 		return Done
+	case r.Status == http.StatusServiceUnavailable && strings.Contains(r.Body, `"cause":"etcdserver: not capable: `):
+		return Refused // for the whole cluster, although a member of an earlier release may not know that
 	case r.Status == http.StatusServiceUnavailable && r.FromMember() && strings.HasPrefix(r.Body, "{"):
 		return Declined
 	case r.Status == http.StatusNotImplemented:

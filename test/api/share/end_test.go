@@ -79,7 +79,7 @@ func TestNoKeyLosesItsExpiry(t *testing.T) {
 	b, _ := startShared(t, server.Options{})
 	for name, kind := range expiring {
 		kind.write(b, lock)
-		if a := b.refusesEnd("", lock); !strings.HasSuffix(a.Cause, "--keep "+kind.api) {
+		if a := b.refusesEnd("", lock); !strings.Contains(a.Cause, "--keep "+kind.api+", which deletes") {
 			t.Errorf("%s: no advice: %v", name, a)
 		}
 		if a := b.refusesEnd(other[kind.api], lock); strings.Contains(a.Cause, "--keep") || !b.isShared() {
@@ -241,6 +241,9 @@ func TestNoEndBesideTheLastRelease(t *testing.T) {
 	restartAs(server.LastRelease(t))
 	if a := b.end("v3"); a.Status != http.StatusServiceUnavailable || !strings.Contains(a.Cause, "member "+old.Name) {
 		t.Error(a)
+	}
+	if out, status := server.TryPando(t, "--endpoints", current.Endpoint, "share", "--end", shared); status != 4 || !b.isShared() {
+		t.Errorf("the command has gone on to the earlier release, and has the status %d: %s", status, out)
 	}
 	b.use(old.Endpoint)
 	b.check("the downgrade")
