@@ -14,6 +14,8 @@ type Migration struct {
 	BesideEtcd     bool              `json:"besideEtcd"`
 	ClusterVersion string            `json:"clusterVersion"`
 	Members        []MigrationMember `json:"members"`
+	// HasV2Keys is true if there are v2 keys, even if they are hidden or this Pando does not serve them.
+	HasV2Keys bool `json:"hasV2Keys"`
 	// Hashes say when this Pando last had the same v3 keys as the etcds, and which of them differ now.
 	Hashes struct {
 		AgreedAt  time.Time `json:"agreedAt,omitzero"`

@@ -12,6 +12,7 @@ import (
 	"pando/internal/member/outcome"
 	"pando/internal/network/peer"
 	"pando/internal/wait"
+	"pando/internal/security/access"
 	"pando/store"
 	"pando/store/compat"
 )
@@ -22,7 +23,7 @@ func (g *Migration) Status(ctx context.Context) any { return g.status(ctx) }
 func (g *Migration) status(ctx context.Context) client.Migration {
 	e, v := g.etcds, g.m.View()
 	members := v.Members()
-	s := client.Migration{BesideEtcd: e.o.Cluster.Migrating(), ClusterVersion: v.ClusterVersion()}
+	s := client.Migration{BesideEtcd: e.o.Cluster.Migrating(), ClusterVersion: v.ClusterVersion(), HasV2Keys: access.HasV2Keys(v)}
 	s.Members = peer.Each(members, func(m store.Member) client.MigrationMember {
 		p := Program{Pando: config.Version}
 		if m.ID != g.m.MemberID() {

@@ -3,6 +3,7 @@
 package verdicts
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -10,6 +11,9 @@ import (
 	"testing"
 
 	"pando/test/harness/clitest"
+	"pando/test/harness/cluster"
+	"pando/test/harness/need"
+	"pando/test/harness/server"
 )
 
 func isGRPC(r *http.Request) bool {
@@ -43,6 +47,38 @@ func TestHealthIsNotCheckedAtURLsForGRPC(t *testing.T) {
 				clitest.Says(t, 0, clitest.At(forHTTP.URL, "migrate status"), m.goOn(), "the health of m2: its URL serves only gRPC")
 			})
 		}
+	}
+}
+
+// The listings show no key, because the only one is hidden.
+func TestUncomparedMembersOfAClusterWithHiddenKeys(t *testing.T) {
+	need.Test(t, need.Program("etcd"))
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 3, Binary: cluster.At(t, "etcd"), Direct: true, Insist: true, Args: []string{"--enable-v2"}})
+	m := c.Members()[0]
+	m.MustPut("/_hidden/k", "1")
+	m.Stop()
+	m.Become(cluster.Chosen(t))
+	forHTTP := "http://" + server.FreeAddr(t)
+	for _, step := range []struct {
+		flags          []string
+		endpoint, says string
+		status         int
+	}{
+		{[]string{"--enable-v2=false"}, m.Endpoint, "--enable-v2", 4},
+		{[]string{"--enable-v2=false", "--listen-client-http-urls", forHTTP}, forHTTP, m.Name, 4},
+		{[]string{"--enable-v2", "--listen-client-http-urls", forHTTP}, forHTTP, "can be exchanged", 0},
+	} {
+		m.Launch(step.flags...)
+		server.AwaitAnswer(t, step.endpoint+"/health", http.StatusOK, "true")
+		server.Eventually(t, "the verdict", func() error {
+			out, status := server.TryPando(t, "--endpoints", step.endpoint, "migrate", "status")
+			if status != step.status || !strings.Contains(out, step.says) || (status != 0 && !strings.Contains(out, "v2 keys")) {
+				return fmt.Errorf("with %q, the status is %d: %s", step.flags, status, out)
+			}
+			return nil
+		})
+		m.Stop()
 	}
 }
 
