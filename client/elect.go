@@ -38,8 +38,8 @@ func (c *Client) Elect(ctx context.Context, key, value string, ttl time.Duration
 
 // explainTimeout blames the cluster if the deadline of ctx has ended a wait in which no rival was seen.
 func explainTimeout(ctx context.Context, err error, sawRival bool) error {
-	timedOut := ctx.Err() == context.DeadlineExceeded && errors.Is(err, context.Cause(ctx))
-	if !timedOut || sawRival {
+	timedOut := ctx.Err() == context.DeadlineExceeded || errors.Is(context.Cause(ctx), context.DeadlineExceeded)
+	if !timedOut || !errors.Is(err, context.Cause(ctx)) || sawRival {
 		return err
 	}
 	return &UnavailableError{Failures: []error{fmt.Errorf("no member has said whether the lock is free: %w", err)}}

@@ -21,7 +21,8 @@ func TestAJobThatNeverRanForLackOfAQuorum(t *testing.T) {
 				fail(m)
 			}
 			var commands sync.WaitGroup
-			for _, line := range []string{"lock --ttl 3 report", "lock --ttl 3 -n 2 report", "lock --timeout 1 report", "elect --timeout 2 /leader me"} {
+			for _, line := range []string{"lock --ttl 3 report", "lock --ttl 3 -n 2 report", "lock --timeout 1 report", "elect --timeout 2 /leader me",
+				"--total-timeout 2s lock report", "--total-timeout 3s elect /leader me"} {
 				commands.Go(func() {
 					out, status := server.TryPando(t, clitest.At(c.Members()[0].Endpoint, line+" -- true")...)
 					if status != 125 {

@@ -14,7 +14,13 @@ import (
 )
 
 // ErrTotalTimeout is wrapped by the cause of a context that --total-timeout has ended.
-var ErrTotalTimeout = errors.New("the command took longer than --total-timeout")
+var ErrTotalTimeout error = totalTimeout{}
+
+// totalTimeout counts as a context's deadline, so that a lock can tell it from an interruption.
+type totalTimeout struct{}
+
+func (totalTimeout) Error() string        { return "the command took longer than --total-timeout" }
+func (totalTimeout) Is(target error) bool { return target == context.DeadlineExceeded }
 
 // timeLimit is --total-timeout. Its clock stops while the command waits for input.
 type timeLimit struct {
