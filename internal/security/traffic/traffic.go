@@ -118,21 +118,31 @@ func (c *Client) Transferred(bytes int) {
 
 // BeginWatch counts a watch. key points to its v3 key or to its path in the v2 store, and stands for
 // the watch until EndWatch. Nobody may change the string.
-func (c *Client) BeginWatch(key *string) { c.changeWatches(1, nil, key) }
-
-// EndWatch takes the pointer that BeginWatch has got.
-func (c *Client) EndWatch(key *string) { c.changeWatches(-1, key, nil) }
-
-func (c *Client) changeWatches(by int64, before, after *string) {
+func (c *Client) BeginWatch(key *string) {
 	if c == nil {
 		return
 	}
-	c.watches.Add(by)
+	c.watches.Add(1)
+	if !c.replaceWatched(nil, key) { // the oldest watches keep their places, and the newest takes the last
+		c.watched[namedWatches-1].Store(key)
+	}
+}
+
+// EndWatch ends the watch that began with the same pointer.
+func (c *Client) EndWatch(key *string) {
+	if c != nil {
+		c.watches.Add(-1)
+		c.replaceWatched(key, nil)
+	}
+}
+
+func (c *Client) replaceWatched(before, after *string) bool {
 	for i := range c.watched {
 		if c.watched[i].CompareAndSwap(before, after) {
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // watchedKey returns the key of an open watch, or "".

@@ -42,6 +42,21 @@ func TestRequestsAgeAndWatchesStay(t *testing.T) {
 	}
 }
 
+func TestAWatchThatBeginsBesideManyOthersIsNamed(t *testing.T) {
+	table := NewTable()
+	c, brief := table.Client(ann), new("/1/brief")
+	for range namedWatches {
+		c.BeginWatch(brief)
+	}
+	c.BeginWatch(new("/1/mistyped"))
+	for range namedWatches {
+		c.EndWatch(brief)
+	}
+	if got := table.Loads()[0]; got.Watches != 1 || got.Watched != "/mistyped" {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestACrowdDisplacesNeitherTheBusyNorTheWatching(t *testing.T) {
 	table, watcher := NewTable(), Identity{Address: "10.0.0.2", API: V3}
 	for range 10 {
