@@ -69,7 +69,7 @@ const (
 func (f *flags) v3Flags(s *flag.FlagSet) {
 	v := &f.v3
 	s.BoolVar(&v.enable, "enable-v3", true,
-		"Serve etcd's v3 API. A cluster that comes from etcd 2.3 needs this flag, and cannot go back after the first v3 write.")
+		"Serve etcd's v3 API. A cluster that comes from etcd 2.3 needs this flag explicitly, and cannot go back after the first v3 write.")
 	apiFlags(s)
 	sizeVar(s, &v.requestBytes, "max-request-bytes", defaultRequest, inBytes,
 		"Maximum size of one v3 request, in `bytes`. Larger requests are refused. You can raise this limit to 10 MiB.")

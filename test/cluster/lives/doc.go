@@ -30,7 +30,7 @@
 // # Seeds
 //
 // A seed repeats the steps, but not their timing. CI runs listed seeds. The build tag full adds more of
-// them, and one fresh seed. A seed's range selects one of seven kinds of life:
+// them, and one fresh seed. A seed's range selects one of eight kinds of life:
 //
 //	from 0            an ordinary life
 //	from 10000000000  etcd and Pando run in one cluster, and get random requests of every kind
@@ -39,13 +39,14 @@
 //	from 40000000000  its files are damaged
 //	from 50000000000  it has to recover by itself from events that destroy no data (needs root)
 //	from 60000000000  it is restored from a bucket, both as a rehearsal and for real
+//	from 70000000000  it is recovered from survivors and backups, and its members rejoin
 //
 // `make test-lives` reads three variables:
 //
 //   - PANDO_LIVES_SEED is the seed of one life, which runs instead of the listed seeds.
 //   - PANDO_LIVES_TIME is a duration, such as 1h. Lives then run until the time is up or a life fails.
 //     Their seeds count up from PANDO_LIVES_SEED if that is set. Otherwise the seeds are random, and
-//     the seven kinds take turns.
+//     the eight kinds take turns.
 //   - PANDO_LIVES_ETCD is the etcd 3.4 or 3.5 binary to use. The default is the etcd in PATH.
 //
 // # Files
@@ -59,6 +60,7 @@
 //	check_test.go    the checks after each step
 //	history_test.go  the clients that feed the checker of the guarantees
 //	client_test.go   single requests to one member
+//	recoveries_test.go lives with `pando recover` and `pando rejoin`
 //	mixed_test.go    lives in which etcd and Pando run together, and their steps
 //	company_test.go  the watches and the short lease of those lives
 //	odd*_test.go     their random requests of every kind
