@@ -1,6 +1,7 @@
 package keycmd_test
 
 import (
+	"strings"
 	"sync"
 	"testing"
 
@@ -24,7 +25,11 @@ func TestAJobThatNeverRanForLackOfAQuorum(t *testing.T) {
 			for _, line := range []string{"lock --ttl 3 report", "lock --ttl 3 -n 2 report", "lock --timeout 1 report", "elect --timeout 2 /leader me",
 				"--total-timeout 2s lock report", "--total-timeout 3s elect /leader me"} {
 				commands.Go(func() {
-					out, status := server.TryPando(t, clitest.At(c.Members()[0].Endpoint, line+" -- true")...)
+					args := clitest.At(c.Members()[0].Endpoint, line+" -- true")
+					if strings.HasPrefix(line, "--total-timeout") { // which At gives too
+						args = strings.Fields("--endpoints " + c.Members()[0].Endpoint + " " + line + " -- true")
+					}
+					out, status := server.TryPando(t, args...)
 					if status != 125 {
 						t.Errorf("%s has the status %d:\n%s", line, status, out)
 					}

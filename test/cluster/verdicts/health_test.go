@@ -29,13 +29,12 @@ func TestHealthIsNotCheckedAtURLsForGRPC(t *testing.T) {
 		for _, m := range []move{moves["one Pando beside 3.4"], moves["no etcd is left"]} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				var forHTTP *httptest.Server
+				forHTTP := make([]string, m.size())
 				startWrappedStubs(t, m, func(s *stub) http.Handler {
 					routes := s.routes()
-					if s.number == 0 {
-						forHTTP = httptest.NewServer(routes)
-						t.Cleanup(forHTTP.Close)
-					}
+					plain := httptest.NewServer(routes)
+					t.Cleanup(plain.Close)
+					forHTTP[s.number] = plain.URL
 					return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 						if isGRPC(r) {
 							routes.ServeHTTP(w, r)
@@ -44,7 +43,10 @@ func TestHealthIsNotCheckedAtURLsForGRPC(t *testing.T) {
 						}
 					})
 				})
-				clitest.Says(t, 0, clitest.At(forHTTP.URL, "migrate status"), m.goOn(), "the health of m2: its URL serves only gRPC")
+				if m.pandos < m.size() { // the v2 keys have to be compared with etcd's
+					clitest.Says(t, 4, clitest.At(forHTTP[0], "migrate status"), "add its --listen-client-http-urls to --endpoints")
+				}
+				clitest.Says(t, 0, clitest.At(strings.Join(forHTTP, ","), "migrate status"), m.goOn(), "the health of m2: its URL serves only gRPC")
 			})
 		}
 	}
