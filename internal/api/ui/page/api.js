@@ -1,10 +1,12 @@
 // What the page asks of the v2 API: the same routes that every other client uses. v3/api.js has functions of the same names.
-import { asCharacters, forURL, toBytes, toName } from './escapes.js';
+import { asCharacters, bytesOf, forURL, toBytes, toName } from './escapes.js';
 import { base, hasDots, inside, title, top } from './names.js';
 
 export const version = 'v2';
 export const word = 'index'; // what a change is counted by
 export const newKeyHelp = 'In seconds. Directories above it are made where they are missing.';
+export const atOnce = 4; // requests: a browser allows six connections, and the page's watch has one
+export const batchSize = 128; // writes in one transaction: the default of --max-txn-ops
 
 // setting returns what the server has written into index.html.
 /** @param {string} name */
@@ -49,6 +51,10 @@ export const permits = (grants, name) => grants.some(({ key, prefix, end }) => {
   return prefix ? name.startsWith(key) : name === key;
 });
 
+// permitsAll reports whether grants cover all keys that begin with a prefix.
+/** @type {(grants: Grant[], prefix: string) => boolean} */
+export const permitsAll = (grants, prefix) => permits(grants.filter((grant) => grant.prefix), prefix);
+
 // rootOf returns the root that a key is, or lies below.
 /** @type {(tree: {names: Names, roots: Root[]}, key: string) => Root | undefined} */
 export const rootOf = ({ names: { isBelow }, roots }, key) => (
@@ -56,7 +62,7 @@ export const rootOf = ({ names: { isBelow }, roots }, key) => (
 
 // readsBelow reports whether a recursive read of a directory is likely to be allowed.
 /** @param {string} dir */
-const readsBelow = (dir) => !session.barred && permits(session.grants.filter((g) => g.prefix), inside(dir));
+const readsBelow = (dir) => !session.barred && permitsAll(session.grants, inside(dir));
 
 // asDir is the path by which a request names a directory. Roles match the path as it is sent, so the
 // pattern /app/* covers /app/ but not /app, and the pattern /app covers only /app.
@@ -169,10 +175,7 @@ async function checkRootOfV3(login) {
 }
 
 /** @type {(name: string, password: string) => string} */
-export function basic(name, password) {
-  const bytes = new TextEncoder().encode(`${name}:${password}`);
-  return name && 'Basic ' + btoa(String.fromCharCode(...bytes));
-}
+export const basic = (name, password) => name && 'Basic ' + btoa(toBytes(`${name}:${password}`));
 
 // checkPath refuses a path that would name another key, or another route.
 /** @param {string} path */
@@ -338,9 +341,7 @@ export const control = /[\0-\x08\x0b\x0c\x0e-\x1a\x1c-\x1f]/;
 // decode adds to a node its value as bytes, and as text; text is null if it is none.
 /** @type {Api['decode']} */
 export function decode(node) {
-  if (node.value64 !== undefined) {
-    return { ...node, bytes: Uint8Array.from(atob(node.value64), (c) => c.charCodeAt(0)), text: null };
-  }
+  if (node.value64 !== undefined) return { ...node, bytes: bytesOf(atob(node.value64)), text: null };
   const value = node.value ?? '';
   return { ...node, bytes: new TextEncoder().encode(value), text: control.test(value) ? null : value };
 }
@@ -376,6 +377,16 @@ export async function write(key, value, conditions, ttl, signal) {
 // transact makes all writes, or none.
 /** @param {object[]} ops @param {Wanted} signal */
 export const transact = (ops, signal) => written('/v2/txn', { method: 'POST', body: JSON.stringify({ ops }) }, signal);
+
+// fitting returns the first writes that fit into so many bytes, and at least one.
+/** @type {<T>(writes: T[], bytes: number, sizeOf: (write: T) => number) => T[]} */
+export function fitting(writes, bytes, sizeOf) {
+  let size = 0;
+  return writes.filter((one, i) => {
+    size += sizeOf(one);
+    return i === 0 || size <= bytes;
+  });
+}
 
 // opOn begins the operation of a transaction. With a node, it writes that node's value or directory.
 /** @param {string} key @param {Partial<KeyNode>} [node] */
@@ -428,7 +439,7 @@ export async function* watch({ tree, hiddenKey, signal, begun }) {
   const query = { wait: true, recursive: true, stream: true, heartbeat: 20, encoding: 'base64' };
   const waitIndex = tree.index ? tree.index + 1 : undefined;
   const paths = tree.roots.map(({ key, kind }) => (kind === 'key' ? key : inside(key)));
-  if (hiddenKey && permits(session.grants.filter((grant) => grant.prefix), hiddenKey)) paths.push(inside(hiddenKey));
+  if (hiddenKey && permitsAll(session.grants, hiddenKey)) paths.push(inside(hiddenKey));
   const only = paths.map((path) => '&only=' + forURL(toBytes(path))).join('');
   const { answer: response } = await withHidden((hidden) => (
     request(keyURL('/', { ...query, waitIndex, hidden }) + only, { signal })));

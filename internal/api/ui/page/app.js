@@ -1,6 +1,6 @@
 import { html, render, useEffect, useLayoutEffect, useRef, useState } from 'preact';
 import * as requests from './api.js';
-import { Boundary } from './boundary.js';
+import { Boundary, useWindowEvent } from './boundary.js';
 import { Keys, identified } from './keys.js';
 import * as names from './names.js';
 import { Tree } from './tree.js';
@@ -46,10 +46,7 @@ function currentHash() {
 function useHash() {
   const [hash, setHash] = useState(currentHash);
   const moved = () => setHash(currentHash());
-  useLayoutEffect(() => { // at once: the address may change before the first frame
-    addEventListener('hashchange', moved);
-    return () => removeEventListener('hashchange', moved);
-  }, []);
+  useWindowEvent('hashchange', moved, []);
   return [hash, moved];
 }
 
@@ -74,12 +71,8 @@ function App() {
     moved();
     setVisits((n) => n + 1);
   }
-  useLayoutEffect(() => { // the browser may keep the page in memory for its Back button
-    /** @param {PageTransitionEvent} event */
-    const hidden = (event) => event.persisted && signOut();
-    addEventListener('pagehide', hidden);
-    return () => removeEventListener('pagehide', hidden);
-  }, [v3]);
+  // The browser may keep the page in memory for its Back button.
+  useWindowEvent('pagehide', (event) => event.persisted && signOut(), [v3]);
   const api = wantsV3.current ? v3 : v2;
   /** @type {Place} */
   const at = hash === '#cluster' ? { cluster: true } : api?.names.place(hash) ?? {};

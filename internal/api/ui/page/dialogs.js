@@ -1,5 +1,6 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from 'preact';
 import { guards, mayChange, permits, setting, visit } from './api.js';
+import { useWindowEvent } from './boundary.js';
 import { visible } from './escapes.js';
 import { nameField } from './namefield.js';
 import { explained, isAbort } from './outcome.js';
@@ -40,17 +41,6 @@ export function useOutcome(title) {
   return [outcome, (next) => (view.gone && next ? tellLate(`${title}\n${next.text}`, view.visit) : setOutcome(next))];
 }
 
-// useQuestionOnLeaving has the browser ask before it closes the page.
-/** @param {boolean} wanted */
-function useQuestionOnLeaving(wanted) {
-  useLayoutEffect(() => {
-    /** @param {Event} event */
-    const ask = (event) => wanted && event.preventDefault();
-    addEventListener('beforeunload', ask);
-    return () => removeEventListener('beforeunload', ask);
-  }, [wanted]);
-}
-
 // Dialog asks for something. submit gets the form's fields by name, and a signal for its writes that
 // ends with the dialog. What submit throws is shown. done gets its result if the dialog is still open.
 // action and cancel are the names of its buttons. Without an action it can only be closed.
@@ -66,7 +56,7 @@ export function Dialog({ title, close, submit, done, action, cancel = 'Cancel', 
   const [busy, setBusy] = useState(false);
   const [life] = useState(() => new AbortController());
   useLayoutEffect(() => () => life.abort(), []);
-  useQuestionOnLeaving(busy && !!writes);
+  useWindowEvent('beforeunload', (event) => busy && writes && event.preventDefault(), [busy, writes]); // the browser then asks
   useEffect(() => {
     const opener = /** @type {HTMLElement} */ (document.activeElement);
     box.current.showModal();

@@ -4,6 +4,9 @@
 /** @type {(a: string, b: string) => Line[]} */
 export const diff = (a, b) => diffLists(a.split('\n'), b.split('\n'));
 
+/** @type {(sign: string, lines: string[]) => Line[]} */
+const all = (sign, lines) => lines.map((line) => ({ sign, line }));
+
 // diffLists compares from both ends only if what lies between takes more than effort comparisons.
 /** @type {(x: string[], y: string[], effort?: number) => Line[]} */
 export function diffLists(x, y, effort = 1e6) {
@@ -11,15 +14,11 @@ export function diffLists(x, y, effort = 1e6) {
   while (head < x.length && head < y.length && x[head] === y[head]) head++;
   while (tail < x.length - head && tail < y.length - head && x[x.length - 1 - tail] === y[y.length - 1 - tail]) tail++;
   const mid = middle(x.slice(head, x.length - tail), y.slice(head, y.length - tail), effort);
-  /** @param {string[]} lines */
-  const same = (lines) => lines.map((line) => ({ sign: ' ', line }));
-  return [...same(x.slice(0, head)), ...mid, ...same(x.slice(x.length - tail))];
+  return [...all(' ', x.slice(0, head)), ...mid, ...all(' ', x.slice(x.length - tail))];
 }
 
 /** @type {(x: string[], y: string[], effort: number) => Line[]} */
 function middle(x, y, effort) {
-  /** @type {(sign: string, lines: string[]) => Line[]} */
-  const all = (sign, lines) => lines.map((line) => ({ sign, line }));
   if (!y.length || x.length * y.length > effort) return [...all('-', x), ...all('+', y)];
   // common[i][j] is how many lines x from i on and y from j on have in common, in order.
   const common = Array.from({ length: x.length + 1 }, () => new Uint32Array(y.length + 1));

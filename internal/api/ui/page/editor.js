@@ -1,6 +1,6 @@
-import { html, useEffect, useRef, useState } from 'preact';
+import { html, useEffect, useMemo, useRef } from 'preact';
 import { diff } from './diff.js';
-import { useMemo } from './memo.js';
+import { useCurrent } from './live.js';
 import { merge } from './merge.js';
 import { pretty } from './text.js';
 
@@ -9,9 +9,7 @@ const maxCopied = 64 << 10; // characters: a longer text takes too long to lay o
 // useColours returns the pieces of a text that is in a known language, else null.
 /** @param {string} name @param {string} text */
 function useColours(name, text) {
-  const [syntax, setSyntax] = useState(/** @type {typeof import('./syntax.js') | null} */ (null));
-  // If the member is away, the text stays plain.
-  useEffect(() => { import('./syntax.js').then((module) => setSyntax({ ...module }), () => {}); }, []);
+  const { answer: syntax } = useCurrent({ read: () => import('./syntax.js') }, []); // if the member is away, the text stays plain
   return useMemo(() => (syntax?.language(name, text) ? syntax.colour(text) : null), [syntax, name, text]);
 }
 

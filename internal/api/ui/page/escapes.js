@@ -39,6 +39,10 @@ export function asCharacters(bytes) {
   return all;
 }
 
+// bytesOf is the reverse of asCharacters.
+/** @param {string} characters */
+export const bytesOf = (characters) => Uint8Array.from(characters, (c) => c.charCodeAt(0));
+
 /** @type {(part: string, raw?: string) => string} */
 const bytesOfPart = (part, raw) => (
   raw ? String.fromCharCode(raw.charCodeAt(0) - rawByte) : asCharacters(new TextEncoder().encode(part)));
@@ -55,11 +59,10 @@ export const toName = (bytes) => bytes.split('/').map((part) => (
   toText(part) ?? part.replace(/[\x80-\xff]/g, (byte) => String.fromCharCode(rawByte + byte.charCodeAt(0))))).join('/');
 
 // toText returns null if the bytes are not UTF-8.
-/** @param {string} bytes */
+/** @param {string | Uint8Array} bytes */
 export function toText(bytes) {
   try {
-    const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-    return decoder.decode(Uint8Array.from(bytes, (c) => c.charCodeAt(0)));
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(typeof bytes === 'string' ? bytesOf(bytes) : bytes);
   } catch {
     return null;
   }

@@ -96,7 +96,7 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
 /** @param {{edit: Editing & {node: Decoded}}} props */
 function Facts({ edit }) {
   const { node, draft, gone } = edit;
-  const verdict = useVerdict(edit.name, draft);
+  const { answer: verdict } = useCurrent({ read: () => verdictOn(edit.name, draft) }, [edit.name, draft]);
   return html`
     <p class="dim">
       ${node.expiration && !gone && html`<strong class="ttl" title="Saving keeps this time.">expires in <${Countdown} node=${node} /></strong> · `}
@@ -107,19 +107,12 @@ function Facts({ edit }) {
     </p>`;
 }
 
-// useVerdict says in which language a text is, and what is wrong with it.
+// verdictOn says in which language a text is, and what is wrong with it.
 /** @param {string} name @param {string} text */
-function useVerdict(name, text) {
-  const [verdict, setVerdict] = useState(/** @type {{wrong: string, text: string} | null} */ (null));
-  useEffect(() => {
-    let current = true;
-    import('./syntax.js').then(async ({ check, language }) => {
-      const kind = language(name, text);
-      const wrong = kind && text.trim() && await check(kind, text);
-      const label = kind.toUpperCase();
-      if (current) setVerdict(kind ? { wrong, text: wrong ? `not valid ${label}: ${wrong}` : label } : null);
-    }, () => {}); // if the member is away, there is no verdict
-    return () => { current = false; };
-  }, [name, text]);
-  return verdict;
+async function verdictOn(name, text) {
+  const { check, language } = await import('./syntax.js');
+  const kind = language(name, text);
+  const wrong = kind && text.trim() && await check(kind, text);
+  const label = kind.toUpperCase();
+  return kind ? { wrong, text: wrong ? `not valid ${label}: ${wrong}` : label } : null;
 }

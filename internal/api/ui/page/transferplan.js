@@ -2,7 +2,7 @@
 // known before the first write.
 import { checkAnswer } from './answers.js';
 import { unwritable } from './api.js';
-import { asCharacters, readable, toText } from './escapes.js';
+import { readable, toText } from './escapes.js';
 import { parseFile } from './json.js';
 import { nameField } from './namefield.js';
 import { none, surroundingsOf } from './surroundings.js';
@@ -67,7 +67,7 @@ function checkTree(old, added) {
 /** @param {Write[]} changes @param {Surroundings} surroundings */
 function checkShared(changes, { files, isShared }) {
   const added = changes.filter(({ key }) => isShared(key));
-  const unfit = added.find(({ key, bytes = new Uint8Array() }) => !pathInV2({ key }) || toText(asCharacters(bytes)) === null);
+  const unfit = added.find(({ key, bytes = new Uint8Array() }) => !pathInV2({ key }) || toText(bytes) === null);
   if (unfit) throw new Error(`${readable(unfit.key)} would be shared with v2, so it needs a clean path and a value in UTF-8.`);
   checkTree(files.map((key) => ({ key })), added);
 }

@@ -1,9 +1,7 @@
 // The users and roles of the v3 API. v2.js describes the exported functions.
-import { everything, guards, holder } from '../api.js';
+import { atOnce, everything, guards, holder } from '../api.js';
 import { ask } from '../v3/api.js';
 import { dirOf, end as endOf } from '../v3/names.js';
-
-const atOnce = 4; // requests: a browser allows six connections, and the page's watch has one
 
 /** @typedef {{permType?: string, key?: string, range_end?: string}} Permission READ has no permType */
 

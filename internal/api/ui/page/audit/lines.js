@@ -1,8 +1,7 @@
 // The lines of a history as a table.
-import { html } from 'preact';
+import { html, useMemo } from 'preact';
 import { mayChange } from '../api.js';
 import { readable, toBytes, visible } from '../escapes.js';
-import { useMemo } from '../memo.js';
 import { actions, keyCount } from '../text.js';
 import { changedBy, choices, covers, nameOf, titleOf } from '../undo/scopes.js';
 import { Address, User, timeOf } from './common.js';

@@ -13,7 +13,7 @@ const creates = (step) => !step.now;
 /** @param {Step} step */
 const removes = (step) => !step.then;
 /** @param {Step} step */
-const sizeOf = ({ then }) => (then?.value ?? then?.value64 ?? '').length;
+export const sizeOf = ({ then }) => (then?.value ?? then?.value64 ?? '').length;
 /** @type {(steps: Step[], fate: Fate['fate']) => Fate[]} */
 const allWith = (steps, fate) => steps.map((step) => ({ step, fate }));
 

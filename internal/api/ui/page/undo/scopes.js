@@ -1,6 +1,6 @@
 // What an undo can be about, and how that is written for people and for the command line.
 import { forShell, readable, toBytes, toName } from '../escapes.js';
-import { dirOf, end, isDir, prefixOf } from '../v3/names.js';
+import { commonDirectory, dirOf, end, isDir, prefixOf } from '../v3/names.js';
 
 const maxParts = 128; // of a scope, each of which is read by itself: the default of --max-txn-ops
 
@@ -44,8 +44,7 @@ export function choices(api, line, shown) {
 // around returns the nearest directory that has all of some scopes.
 /** @type {(api: Api, parts: Scope[]) => Scope} */
 function around(api, parts) {
-  let dir = parts[0].key.replace(/[^/]*$/, '');
-  while (!parts.every(({ key }) => key.startsWith(dir))) dir = dir.replace(/[^/]*\/$/, '');
+  const dir = commonDirectory(parts);
   return api.version === 'v2' ? { key: dir.slice(0, -1) || '/' } : { key: dir, prefix: true };
 }
 

@@ -1,15 +1,14 @@
 // Undo for the v2 API. v3.js has functions of the same names.
 import {
-  ApiError, asDir, codes, decode, keyURL, makeDir, opOn, permits, remove, request, session, transact, unwritable,
-  withHidden, write as writeKey, written,
+  ApiError, asDir, atOnce, batchSize, codes, decode, fitting, keyURL, makeDir, opOn, permits, remove, request, session,
+  transact, unwritable, withHidden, write as writeKey, written,
 } from '../api.js';
 import { readable, toBytes, toName } from '../escapes.js';
+import { sizeOf } from './apply.js';
 import { checkSize } from './limits.js';
 import { above, nodeAt, treeAt } from './past.js';
 
-const atOnce = 4; // requests: a browser allows six connections, and the page's watch has one
-const batchSize = 128; // steps in one transaction: the default of --max-txn-ops
-const batchBytes = 1 << 20; // of their values
+const batchBytes = 1 << 20; // of the values in one transaction
 
 // conflicts are the refusals that mean that a key is not as the preview found it. The numbers are
 // "not a file", "not a directory" and "directory not empty".
@@ -144,19 +143,9 @@ async function* takeEach(steps, signal) {
 /** @type {Undo['write']} */
 export async function* write(steps, signal) {
   for (let at = 0; at < steps.length;) {
-    const batch = fitting(independent(steps.slice(at, at + batchSize)));
+    const batch = fitting(independent(steps.slice(at, at + batchSize)), batchBytes, sizeOf);
     if (batch.length > atOnce && await takeAll(batch, signal)) yield batch.map((step) => ({ step, fate: 'done' }));
     else yield* takeEach(batch, signal);
     at += batch.length;
   }
-}
-
-// fitting returns the first steps up to batchBytes, and at least one.
-/** @param {Step[]} steps */
-function fitting(steps) {
-  let size = 0;
-  return steps.filter(({ then }, i) => {
-    size += (then?.value ?? then?.value64 ?? '').length;
-    return i === 0 || size <= batchBytes;
-  });
 }

@@ -1,6 +1,6 @@
 // Undo for the v3 API. v2.js describes the exported functions.
 import { forURL } from '../escapes.js';
-import { decode, nodeOf, probe, request, session, transact, watch } from '../v3/api.js';
+import { decode, nodeOf, probe, rangeOf, request, session, transact, watch } from '../v3/api.js';
 import { inBatches, readAll } from '../v3/bulk.js';
 import * as names from '../v3/names.js';
 import { checkSize } from './limits.js';
@@ -43,10 +43,8 @@ export async function changedAt(_, revision, signal) {
 }
 
 /** @type {Undo['exists']} */
-export async function exists({ key, prefix }, revision) {
-  const range = prefix ? { key: btoa(key || '\0'), range_end: btoa(names.end(key)) } : { key: btoa(key) };
-  return !!(await probe('kv/range', { ...range, revision, count_only: true })).count;
-}
+export const exists = async ({ key, prefix }, revision) => (
+  !!(await probe('kv/range', { ...rangeOf(prefix ? names.dirOf(key) : key), revision, count_only: true })).count);
 
 // withTTLs adds the TTLs that shared keys have in v2, which v3 does not show. A hidden key counts as
 // having one if the user may not look.

@@ -1,8 +1,8 @@
 // What the page asks of the v3 API, in JSON. It has the functions of ../api.js, so that the same views show both.
 import {
-  ApiError, basic, codes, lines, openSession, permits, request as requestAs, shares as sharesFor, visit, written,
+  ApiError, basic, codes, lines, openSession, permitsAll, request as requestAs, shares as sharesFor, visit, written,
 } from '../api.js';
-import { asCharacters } from '../escapes.js';
+import { asCharacters, bytesOf } from '../escapes.js';
 import { dirOf, end, fromText, isDir, prefixOf, textOf, top, typed } from './names.js';
 
 export const version = 'v3';
@@ -10,10 +10,6 @@ export const word = 'revision'; // what a change is counted by
 export const newKeyHelp = 'In seconds. The key gets a lease of its own, which nobody renews.';
 
 export const session = openSession(top);
-
-// readsAll reports whether a read of all keys with a prefix is likely to be allowed.
-/** @param {string} prefix */
-const readsAll = (prefix) => permits(session.grants.filter((grant) => grant.prefix), prefix);
 
 // strange are the refusals of those whom the server does not know, which it calls bad requests.
 const strange = /user name is empty|authentication failed|invalid auth token/;
@@ -115,7 +111,7 @@ export function nodeOf({ key, value = '', mod_revision: modified, create_revisio
 
 /** @type {Api['decode']} */
 export function decode(node) {
-  const bytes = Uint8Array.from(atob(node.value64 ?? ''), (c) => c.charCodeAt(0));
+  const bytes = bytesOf(atob(node.value64 ?? ''));
   return { ...node, bytes, text: textOf(bytes) };
 }
 
@@ -128,8 +124,8 @@ export async function look(name) {
   if (isDir(name)) return { dir: true };
   if ((await one(name, { count_only: true })).count) return { size: 0 };
   const below = name.replace(/\/?$/, '/');
-  if (readsAll(below) && (await range(below, { limit: 1, keys_only: true })).count) return { at: dirOf(below) };
-  if (readsAll(below) && name === below && name.startsWith('/')) return { at: dirOf(below) };
+  if (permitsAll(session.grants, below) && (await range(below, { limit: 1, keys_only: true })).count) return { at: dirOf(below) };
+  if (permitsAll(session.grants, below) && name === below && name.startsWith('/')) return { at: dirOf(below) };
   throw missing();
 }
 
@@ -241,7 +237,7 @@ export async function removeAll(dir, { revision = 0 }, signal) {
 /** @type {Api['suggest']} */
 export async function suggest(text) {
   const start = fromText(text);
-  if (session.barred || !readsAll(start)) return [];
+  if (session.barred || !permitsAll(session.grants, start)) return [];
   const { nodes } = await list(start, start, 20);
   return nodes.map((node) => typed(node.key));
 }
@@ -292,7 +288,7 @@ function eventOf({ type, kv }) {
 }
 
 /** @param {string} name of a key or a directory */
-const rangeOf = (name) => (
+export const rangeOf = (name) => (
   isDir(name) ? { key: btoa(prefixOf(name) || '\0'), range_end: btoa(end(prefixOf(name))) } : { key: btoa(name) });
 
 // watch yields each change from a revision on, and calls begun when the server has taken the request.

@@ -1,12 +1,12 @@
 // Reads and writes whole directories of the v3 API. ../bulk.js describes the exported functions.
 import { isV3Export, lower } from '../answers.js';
+import { batchSize, fitting } from '../api.js';
 import { itemsIn, itemsOf } from '../items.js';
 import { keyCount } from '../text.js';
-import { base64, nodeOf, range, transact } from './api.js';
-import { bytesOf, dirOf, fromText, prefixOf } from './names.js';
+import { base64, decode, nodeOf, range, transact } from './api.js';
+import { commonDirectory, dirOf, fromText, prefixOf } from './names.js';
 
 const pageSize = 250; // keys in one answer: with values of 1.5 MiB it still fits in a string
-const batchSize = 128; // keys in one transaction: the default of --max-txn-ops
 const batchBytes = 512 << 10; // a third of the default of --max-request-bytes
 
 // readAll returns all keys with a prefix, as they were at a revision or else at that of the first
@@ -47,12 +47,6 @@ export async function exportOf(dir) {
 /** @type {Rename} */
 export const directory = (key) => dirOf(key.replace(/\/?$/, '/'));
 
-/** @param {KeyValue} kv */
-function itemOf(kv) {
-  const node = nodeOf(kv);
-  return { ...node, bytes: bytesOf(atob(kv.value ?? '')) };
-}
-
 // moved replaces the prefix of each item's key, and says what becomes of leases.
 /** @type {(items: Item[], from: string, to: string) => Items} */
 function moved(items, from, to) {
@@ -67,15 +61,7 @@ function moved(items, from, to) {
 /** @type {Bulk['fromDirectory']} */
 export async function fromDirectory(from, to) {
   const { kvs } = await readAll(prefixOf(from));
-  return moved(kvs.map(itemOf), prefixOf(from), prefixOf(to));
-}
-
-// commonDirectory is the prefix of the deepest directory that has all items.
-/** @param {Item[]} items */
-function commonDirectory(items) {
-  let prefix = items[0]?.key ?? '';
-  for (const { key } of items) while (!key.startsWith(prefix)) prefix = prefix.slice(0, -1);
-  return prefix.slice(0, prefix.lastIndexOf('/') + 1);
+  return moved(kvs.map(nodeOf).map(decode), prefixOf(from), prefixOf(to));
 }
 
 /** @param {Named[]} items */
@@ -102,7 +88,7 @@ export function fromFile(json, dir) {
 /** @param {KeyValue} kv @param {number} i */
 function checkedItem(kv, i) {
   try {
-    if (kv.key) return itemOf(kv);
+    if (kv.key) return decode(nodeOf(kv));
   } catch { /* reported below */ }
   throw new Error(`Entry ${i + 1} of kvs needs a key and a value in base64.`);
 }
@@ -110,7 +96,7 @@ function checkedItem(kv, i) {
 // existing reads only the items' own directory: dir may be all keys.
 /** @type {Bulk['existing']} */
 export async function existing(dir, items) {
-  return items.length ? (await readAll(commonDirectory(items))).kvs.map(itemOf) : [];
+  return items.length ? (await readAll(commonDirectory(items))).kvs.map(nodeOf).map(decode) : [];
 }
 
 /** @type {Bulk['writeAll']} */
@@ -129,7 +115,7 @@ export async function* writeAll(changes, signal) {
  */
 export async function* inBatches(changes, send) {
   for (let at = 0, most = batchSize; at < changes.length;) {
-    const batch = fitting(changes.slice(at, at + most));
+    const batch = fitting(changes.slice(at, at + most), batchBytes, ({ key, bytes = '' }) => key.length + bytes.length);
     try {
       yield { batch, result: await send(batch) };
       at += batch.length;
@@ -138,16 +124,6 @@ export async function* inBatches(changes, send) {
       most = batch.length >> 1;
     }
   }
-}
-
-// fitting returns the first changes up to batchBytes, and at least one.
-/** @template {Item} T @param {T[]} changes */
-function fitting(changes) {
-  let size = 0;
-  return changes.filter(({ key, bytes = '' }, i) => {
-    size += key.length + bytes.length;
-    return i === 0 || size <= batchBytes;
-  });
 }
 
 // commit writes all changes, or writes none and returns a key that is not at its prevIndex.

@@ -2,7 +2,7 @@
 // server sorts keys. Keys have no directories; the page makes one of all keys that begin alike up to a "/". The name of a
 // directory is that beginning with a character behind it that no byte can be.
 import { control } from '../api.js';
-import { readable, toBytes } from '../escapes.js';
+import { readable, toBytes, toText } from '../escapes.js';
 import { encode, unescape } from '../names.js';
 
 const all = '\u0100';
@@ -30,18 +30,19 @@ const above = (name) => (isDir(name) ? name.slice(0, -2) : name).replace(/[^/]*$
 /** @type {Rename} */
 export const parent = (name) => dirOf(above(name));
 
-/** @param {string} key */
-export const bytesOf = (key) => Uint8Array.from(key, (c) => c.charCodeAt(0));
+// commonDirectory is the prefix of the deepest directory that has all items.
+/** @param {{key: string}[]} items */
+export function commonDirectory(items) {
+  let prefix = items[0]?.key ?? '';
+  for (const { key } of items) while (!key.startsWith(prefix)) prefix = prefix.slice(0, -1);
+  return prefix.slice(0, prefix.lastIndexOf('/') + 1);
+}
 
 // textOf returns the text that bytes are, null if they are none.
-/** @param {Uint8Array} bytes */
+/** @param {string | Uint8Array} bytes */
 export function textOf(bytes) {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-    return control.test(text) ? null : text;
-  } catch {
-    return null;
-  }
+  const text = toText(bytes);
+  return text === null || control.test(text) ? null : text;
 }
 
 /** @type {Rename} */
@@ -62,7 +63,7 @@ export const base = (name) => readable(asBytes(name).slice(above(name).length)) 
 
 // typed is a name as people enter it, without escapes if it is text.
 /** @type {Rename} */
-export const typed = (name) => textOf(bytesOf(asBytes(name))) ?? title(name);
+export const typed = (name) => textOf(asBytes(name)) ?? title(name);
 
 // An address has every unusual byte as %xx. That of a directory ends with a star.
 /** @type {Rename} */
