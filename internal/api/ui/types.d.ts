@@ -180,8 +180,9 @@ interface Bulk {
 /**
  * What an undo is about. key has one character for each byte. In v2 it is a key or a directory; in
  * v3 a key, or with prefix all keys that begin with it. also has the other keys of a transaction.
+ * unlisted says why those keys are not known.
  */
-interface Scope { key: string; prefix?: boolean; also?: Scope[] }
+interface Scope { key: string; prefix?: boolean; also?: Scope[]; unlisted?: Error }
 
 /** Keys at one index or revision. expires reports whether a key has a TTL or a lease. */
 interface Snapshot {
@@ -192,6 +193,9 @@ interface Snapshot {
   blockedBy?: string; // a v2 key with a value, where the scope needs a directory above it
   expires(key: string): boolean;
 }
+
+/** A scope before a change, and now. */
+interface States { then: Snapshot; now: Snapshot }
 
 /** One write of an undo. It creates a key that only then has, and removes one that only now has. */
 interface Step { key: string; then?: KeyNode; now?: KeyNode }
@@ -204,9 +208,9 @@ interface Fate { step: Step; fate: 'done' | 'stale' | 'refused' | 'kept'; refusa
 
 /** How an API reads the past and puts it back; page/undo/v2.js describes the functions. */
 interface Undo {
-  read(scope: Scope, index: number, signal: AbortSignal): Promise<{ then: Snapshot; now: Snapshot }>;
+  read(scope: Scope, index: number, signal: AbortSignal): Promise<States>;
   keyAt(key: string, index: number, signal: AbortSignal): Promise<KeyNode | null>;
-  changedAt(scope: Scope, index: number, signal: AbortSignal): Promise<string[]>;
+  changedAt(scope: Scope, index: number, signal: AbortSignal): Promise<{ keys: string[]; unlisted?: Error }>;
   emptiedBy?(api: Api, steps: Step[], index: number, signal: AbortSignal): Promise<Step[]>; // v2 only
   exists(scope: Scope, index: number, signal: AbortSignal): Promise<boolean>;
   write(steps: Step[], signal: Wanted): AsyncGenerator<Fate[]>;

@@ -78,7 +78,7 @@ func TestRefusalsHideNoChange(t *testing.T) {
 func TestUndoOfATransaction(t *testing.T) {
 	inEachAPI(t, func(t *testing.T, api string) {
 		onlyV2InCI(t, api)
-		c := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--bcrypt-cost=4"}})
+		c := cluster.Start(t, cluster.Options{Size: 3, Args: []string{"--bcrypt-cost=4", "--max-txn-ops=256"}})
 		follower := c.Without(c.AwaitLeader())[0]
 		enablePasswords(t, follower.Endpoint)
 		walk(t, "transactions.js", follower.Endpoint, api)

@@ -37,7 +37,7 @@ async function twoRequestsAreNoRename({ other, show, unfold, undo, previews }) {
   await previews('1 to remove', ['- /two/b  “same”']);
 }
 
-// The page reads up to 128 keys one by one. For a larger transaction, it offers their directory.
+// The undo of a long transaction also removes the directories that the transaction has made.
 /** @param {Actor} actor */
 async function aLongTransaction({ url, v3, other, show, unfold, undo, sees, confirm }) {
   const keys = Array.from({ length: 129 }, (_, i) => `/many/${i % 2}/${i}`);
@@ -48,8 +48,8 @@ async function aLongTransaction({ url, v3, other, show, unfold, undo, sees, conf
   await show(keys[7]);
   await unfold();
   await undo('x');
-  await sees(v3 ? 'Put /many/* back' : 'Put /many back');
-  await confirm('changes were made.');
+  await sees('Put /many/1/7 and 128 more back');
+  await confirm(v3 ? '129 changes were made.' : '131 changes were made.');
   assert.equal(await other.count('/many'), 1);
 }
 

@@ -1,7 +1,7 @@
 // An undo of any line of a transaction undoes all of its keys. Both APIs have passwords.
 const assert = require('node:assert/strict');
 const { adminOfV2, adminOfV3, asRoot } = require('./admin.js');
-const { runCases } = require('./cases.js');
+const { manyKeys, runCases } = require('./cases.js');
 const { ask3, leave } = require('./page.js');
 
 /** @typedef {import('./cases.js').Actor} Actor */
@@ -56,6 +56,13 @@ async function rename({ page, dialog, click }, to) {
   await dialog.getByLabel('New name').press('Enter');
   await page.waitForURL((url) => url.hash.endsWith(to));
 }
+
+// keysIn gives a value to keys from k0000 on, for transact.
+/** @param {string} dir @param {number} count @param {string | null} value */
+const keysIn = (dir, count, value) => Object.fromEntries(Object.keys(manyKeys(count)).map((name) => [`${dir}/${name}`, value]));
+
+/** @param {Actor} actor @param {string} title */
+const choose = ({ dialog }, title) => dialog.getByLabel(title, { exact: true }).check();
 
 /** @param {Actor} actor */
 async function addAnn(actor) {
@@ -134,6 +141,8 @@ async function aKeyThatMayOnlyBeRead(actor) {
   await transact(actor, { '/r/half': '1', '/t/half': '1' });
   await beginUndo(actor, 'ann', '/r/half', /created|set/);
   await actor.sees('You may not change /t/half.');
+  await choose(actor, '/r/half');
+  await actor.previews('1 to remove', ['- /r/half  “1”']);
 }
 
 /** @param {Actor} actor */
@@ -143,8 +152,75 @@ async function aKeyThatCannotBeSeen(actor) {
     await transact(actor, { [from]: null, '/r/seen': '1' });
     await beginUndo(actor, 'ann', '/r/seen', /created|set/);
     await actor.sees('You may not read all that this undo needs.');
+    await choose(actor, '/r/seen');
+    await actor.previews('1 to remove', ['- /r/seen  “1”']);
+    await actor.confirm('Undo of /r/seen: 1 change was made.');
   }
 }
 
-runCases([addAnn, eachLineOfARename, anyTransaction, aFailedReadIsAnError, aRenamedKeyWithATTLCountsOnce, aKeyThatMayOnlyBeRead],
-  [aKeyThatCannotBeSeen]);
+/** @param {Actor} actor */
+async function aLargeTransactionLeavesOtherKeysAlone(actor) {
+  await transact(actor, { ...keysIn('/app/jobs', 200, 'job'), '/other': 'old' });
+  await transact(actor, { ...keysIn('/app/jobs', 200, null), '/epoch': '2' });
+  await transact(actor, { '/other': 'later', '/unrelated': 'later', '/app/jobs/later': 'later' });
+  await beginUndo(actor, 'root', '/epoch', /created|set/);
+  await actor.previews('to remove', ['- /epoch  “2”', ...Object.keys(keysIn('/app/jobs', 200, '')).map((key) => `+ ${key}  “job”`)]);
+  await actor.confirm('Undo of /epoch and 200 more: 201 changes were made.');
+}
+
+/** @param {Actor} actor */
+async function aRangeLeavesOtherKeysAlone(actor) {
+  if (!actor.v3) return;
+  await transact(actor, keysIn('/q', 200, 'job'));
+  await asRoot3(actor, 'kv/deleterange', { key: btoa('/q/k0000'), range_end: btoa('/q/k0150') });
+  await transact(actor, { '/q/k0199': 'later' });
+  for (const path of ['/q/k0001', '/q/']) {
+    await beginUndo(actor, 'root', path, 'removed');
+    await actor.previews('to bring back', Object.keys(keysIn('/q', 150, '')).map((key) => `+ ${key}  “job”`));
+  }
+}
+
+// Ann may not read the directory that has both /r and /s.
+/** @param {Actor} actor */
+async function aBatchTakesFewReads(actor) {
+  const { page, dialog, previews } = actor;
+  for (const value of ['old', 'new']) await transact(actor, { ...keysIn('/r/batch', 60, value), ...keysIn('/s/batch', 60, value) });
+  await enter(actor, 'ann', '/r/batch/k0001');
+  await actor.unfold();
+  let reads = 0;
+  await page.route(/v2\/past|v3\/kv\/range/, (route) => { reads++; return route.continue(); });
+  await actor.undo('new');
+  await dialog.getByText('120 to change back').waitFor();
+  assert.ok(reads < 40, `the preview has taken ${reads} reads`);
+  await choose(actor, '/r/batch/k0001');
+  await previews('1 to change back', ['~ /r/batch/k0001  “new” → “old”']);
+  await actor.confirm('Undo of /r/batch/k0001: 1 change was made.');
+}
+
+/** @param {Actor} actor */
+async function aDirectoryThatIsAKeyNow(actor) {
+  await transact(actor, { '/r/was/dir/a': '1' });
+  await transact(actor, { '/r/was/dir/a': null, '/r/was/b': '1' });
+  await adminOfV2(actor.url).remove('/r/was/dir');
+  await transact(actor, { '/r/was/dir': 'later' });
+  await beginUndo(actor, 'root', '/r/was/b', /created|set/);
+  await actor.sees('/r/was/dir is a key now');
+}
+
+// A member of 1.15.0 ignores the parameter next.
+/** @param {Actor} actor */
+async function anOlderMember(actor) {
+  const { page, dialog } = actor;
+  await transact(actor, { '/r/older/old': '1' });
+  await transact(actor, { '/r/older/old': null, '/r/older/new': '1' });
+  await page.route(/&next=true/, (route) => route.continue({ url: route.request().url().replace('&next=true', '') }));
+  for (const user of ['root', 'ann']) {
+    await beginUndo(actor, user, '/r/older/new', /created|set/);
+    assert.match(await dialog.getByRole('alert').innerText(), /^This member does not list the keys of that transaction\./);
+  }
+}
+
+runCases([
+  addAnn, eachLineOfARename, anyTransaction, aFailedReadIsAnError, aRenamedKeyWithATTLCountsOnce, aKeyThatMayOnlyBeRead,
+  aLargeTransactionLeavesOtherKeysAlone, aRangeLeavesOtherKeysAlone, aBatchTakesFewReads,
+], [aKeyThatCannotBeSeen, aDirectoryThatIsAKeyNow, anOlderMember]);

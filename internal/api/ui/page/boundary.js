@@ -1,5 +1,5 @@
 // If a view throws while it is drawn, Preact loses track of its elements, and adds the whole page once
-// more at each change. So every view lies within a Boundary.
+// more at each change. So every view lies within a Boundary. This file also has a hook for all views.
 import { html, useErrorBoundary, useLayoutEffect } from 'preact';
 
 // Boundary shows its children, or a line in their place once one of them has thrown.

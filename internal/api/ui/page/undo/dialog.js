@@ -1,16 +1,17 @@
 // The dialogs of an undo, for both APIs.
 import { html, useLayoutEffect, useState } from 'preact';
-import { now, unwritable } from '../api.js';
+import { ApiError, now, permitsAll, unwritable } from '../api.js';
 import { Dialog } from '../dialogs.js';
 import { readable, toName, visible } from '../escapes.js';
 import { useCurrent } from '../live.js';
 import { isAbort } from '../outcome.js';
+import { commonDirectory } from '../v3/names.js';
 import { apply } from './apply.js';
 import { TooLarge, checkSize } from './limits.js';
-import { moment } from './past.js';
-import { planOf } from './plan.js';
+import { above, moment } from './past.js';
+import { byKey, planOf } from './plan.js';
 import { Preview, changeCount, outcomeOf } from './preview.js';
-import { changedBy, commandFor, covers, joined, scopeOf, titleOf } from './scopes.js';
+import { around, changedBy, commandFor, covers, joined, nameOf, outermostOf, scopeOf, titleOf } from './scopes.js';
 
 /**
  * @typedef {{scopes: Scope[], before: number, when: string, line?: Line}} Target when is before in
@@ -27,15 +28,46 @@ async function checkRights(api, steps) {
   if (barred) throw new Error(`You may not change ${readable(steps[keys.indexOf(barred)].key)}.`);
 }
 
+// readShared reads a directory for several scopes in it. It throws if the directory is unreadable or too large.
+/** @type {(api: Api, dir: Scope, index: number, signal: AbortSignal) => Promise<States>} */
+async function readShared(api, dir, index, signal) {
+  const name = nameOf(api, dir);
+  if (!permitsAll(api.session.grants, api.names.inside(name))) throw new ApiError(401, {}); // a refusal would be recorded
+  checkSize(await api.count(name).catch(() => ({}))); // the directory may be gone
+  return (await api.loadUndo()).read(dir, index, signal);
+}
+
+// statesOf yields each of some scopes at an index and now. In v2, each read of the past is a replay of the log, so
+// the scopes share one read of their directory, or else one for each subdirectory. That read may lack a hidden
+// scope, and would not report a scope that is below a key now.
+/** @type {(api: Api, parts: Scope[], index: number, signal: AbortSignal) => AsyncGenerator<States>} */
+async function* statesOf(api, parts, index, signal) {
+  signal.throwIfAborted();
+  if (parts.length === 1) return yield (await api.loadUndo()).read(parts[0], index, signal);
+  const depth = commonDirectory(parts).length;
+  const { then, now } = await readShared(api, around(api, parts), index, signal).catch(() => null) ?? {};
+  const [was, is] = [then, now].map((state) => Map.groupBy(state?.nodes ?? [], outermostOf(api, parts)));
+  const files = byKey(now?.nodes.filter((node) => !node.dir) ?? []);
+  const rest = [];
+  for (const part of parts) {
+    if (!then || !now || part.key.includes('/_', depth - 1) || above(part.key).some((dir) => files.has(dir))) rest.push(part);
+    else yield { then: { ...then, nodes: was.get(part) ?? [] }, now: { ...now, nodes: is.get(part) ?? [] } };
+  }
+  for (const group of Map.groupBy(rest, ({ key }) => key.slice(depth).replace(/\/.*/s, '/')).values()) {
+    yield* statesOf(api, group, index, signal);
+  }
+}
+
 // planFor compares a scope before an index or revision with how it is now, at the plan's index.
 /** @param {Api} api @param {Scope} scope @param {number} before @param {AbortSignal} signal */
-async function planFor(api, { also, ...first }, before, signal) {
-  const { read, emptiedBy } = await api.loadUndo();
-  /** @type {(ReturnType<typeof planOf> & {then: Snapshot, now: Snapshot})[]} */
+async function planFor(api, { also, unlisted, ...first }, before, signal) {
+  if (unlisted) throw unlisted;
+  checkSize({ keys: also?.length });
+  const { emptiedBy } = await api.loadUndo();
+  /** @type {(ReturnType<typeof planOf> & States)[]} */
   const plans = [];
   let bytes = 0;
-  for (const part of [first, ...also ?? []]) {
-    const { then, now } = await read(part, before - 1, signal);
+  for await (const { then, now } of statesOf(api, [first, ...also ?? []], before - 1, signal)) {
     if (also) checkSize({ bytes: bytes += JSON.stringify([then.nodes, now.nodes]).length });
     plans.push({ ...planOf(then, now), then, now });
   }
@@ -51,16 +83,20 @@ async function planFor(api, { also, ...first }, before, signal) {
   };
 }
 
-// scopesFor widens each scope of a line to the line's whole transaction, if that has changed other keys too.
+// scopesFor returns the choices for a line. If its transaction has changed other keys too, they are the whole
+// transaction, the line's own scope, and the transaction together with the shown directory.
 /** @type {(api: Api, target: Target, signal: AbortSignal) => Promise<{scopes: Scope[], widened?: boolean}>} */
 async function scopesFor(api, { scopes, line }, signal) {
   if (!line) return { scopes };
   const own = changedBy(line);
-  const keys = await (await api.loadUndo()).changedAt(scopes[0], line.index, signal);
+  const { keys, unlisted } = await (await api.loadUndo()).changedAt(scopes[0], line.index, signal);
+  if (unlisted) return { scopes: [{ ...scopes[0], unlisted }, scopes[0]], widened: true };
   const others = [...new Set(keys)].map((key) => ({ key })).filter((other) => !own || !covers(api, own, other));
   if (!others.length) return { scopes };
-  const wider = scopes.map((scope) => joined(api, scope, own ? [own, ...others] : others));
-  return { scopes: wider.filter((scope, i) => !i || titleOf(scope) !== titleOf(wider[0])), widened: true };
+  const parts = own ? [own, ...others] : others;
+  const wider = scopes.filter((scope) => !outermostOf(api, parts)(scope)).map((scope) => joined(api, [scope, ...parts]));
+  const all = [joined(api, parts), scopes[0], ...wider];
+  return { scopes: all.filter((scope, i) => all.findIndex((one) => titleOf(one) === titleOf(scope)) === i), widened: true };
 }
 
 // Undo shows what it would change, and then writes that. Closing the dialog stops the writes.
@@ -109,7 +145,7 @@ export function Undo({ api, close, report, ...target }) {
       writes cancel=${writing ? 'Stop' : count || !plan && !error ? 'Cancel' : 'Close'}>
       <p tabindex="-1" autofocus>Put <strong><bdi>${titleOf(scope)}</bdi></strong> back as it was ${when}.
         ${' '}That also undoes all later changes there.</p>
-      ${widened && html`<p>That change was part of a transaction, which is undone as a whole.</p>`}
+      ${widened && html`<p>That change was part of a transaction. The first choice undoes all of it.</p>`}
       ${scopes.length > 1 && html`<${Choice} scopes=${scopes} chosen=${scope} choose=${choose} disabled=${writing} />`}
       ${!plan && !error && html`<p role="status">Comparing…</p>`}
       ${error && html`<${Refusal} error=${error} ...${commandFor(api, scope, before)} />`}

@@ -1,8 +1,8 @@
 // What an undo can be about, and how that is written for people and for the command line.
 import { forShell, readable, toBytes, toName } from '../escapes.js';
 import { commonDirectory, dirOf, end, isDir, prefixOf } from '../v3/names.js';
-
-const maxParts = 128; // of a scope, each of which is read by itself: the default of --max-txn-ops
+import { above } from './past.js';
+import { byKey } from './plan.js';
 
 // scopeOf is the scope of a key or directory that the page shows.
 /** @type {(api: Api, name: string) => Scope} */
@@ -43,22 +43,30 @@ export function choices(api, line, shown) {
 
 // around returns the nearest directory that has all of some scopes.
 /** @type {(api: Api, parts: Scope[]) => Scope} */
-function around(api, parts) {
+export function around(api, parts) {
   const dir = commonDirectory(parts);
   return api.version === 'v2' ? { key: dir.slice(0, -1) || '/' } : { key: dir, prefix: true };
 }
 
-// joined returns a scope that also has some others, which are distinct. For too many, it is their directory.
-/** @type {(api: Api, scope: Scope, others: Scope[]) => Scope} */
-export function joined(api, scope, others) {
-  const all = [scope, ...others.filter((other) => !covers(api, scope, other))];
-  if (all.length > maxParts) return around(api, all);
-  const [first, ...also] = all.filter((part) => !all.some((other) => other !== part && covers(api, other, part)));
+// outermostOf returns a function that finds the widest of some scopes that covers another. There may be thousands.
+/** @type {(api: Api, parts: Scope[]) => (inner: Scope) => Scope | undefined} */
+export function outermostOf(api, parts) {
+  const [named, wide] = [byKey(parts), parts.filter(({ key, prefix }) => prefix || key === '/')];
+  return (inner) => wide.find((outer) => covers(api, outer, inner))
+    ?? named.get((api.version === 'v2' && above(inner.key).find((dir) => named.has(dir))) || inner.key);
+}
+
+// joined makes one scope of several distinct ones. A prefix has to come before the prefixes that it covers.
+/** @type {(api: Api, parts: Scope[]) => Scope} */
+export function joined(api, parts) {
+  const outermost = outermostOf(api, parts);
+  const [first, ...also] = parts.filter((part) => outermost(part) === part);
   return also.length ? { ...first, also } : first;
 }
 
 /** @type {(scope: Scope) => string} */
-export function titleOf({ key, prefix, also }) {
+export function titleOf({ key, prefix, also, unlisted }) {
+  if (unlisted) return `the transaction of ${titleOf({ key, prefix })}`;
   if (also) return `${titleOf({ key, prefix })} and ${also.length > 1 ? `${also.length} more` : titleOf(also[0])}`;
   if (!prefix) return readable(key);
   return key ? readable(key) + '*' : 'everything';

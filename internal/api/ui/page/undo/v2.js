@@ -36,22 +36,25 @@ export async function keyAt(key, index, signal) {
 
 // changedAt returns the keys of the transaction that has changed a scope at an index. It may return none for
 // a single write. The writes of a transaction have consecutive indexes, and there is no state between them.
+// If some keys are missing, unlisted says why. A member of 1.15.0 ignores the parameter next, and so lists none.
 /** @type {Undo['changedAt']} */
 export async function changedAt({ key }, index, signal) {
   /** @type {(path: string, query: Query) => Promise<import('./past.js').Facts>} */
   const factsOf = async (path, query) => (await nodeAt(request, asDir(path), { values: false, ...query }, signal)).past;
-  const { index: before } = await factsOf(key, { limit: 1, index: index - 1 });
+  const { index: before, next64: own } = await factsOf(key, { limit: 1, index: index - 1, next: true });
   /** @param {number} count */
   const hasWrites = async (count) => (await factsOf(key, { limit: 1, index: before + count })).index === before + count;
-  if (await hasWrites(1)) return [];
+  if (await hasWrites(1)) return { keys: [] };
   const keys = [];
   for (const root of session.roots) {
     const query = root.kind === 'key' ? { limit: 1 } : { recursive: true, countKeys: true };
-    const { answer } = await withHidden((hidden) => factsOf(toBytes(root.key), { ...query, hidden, index: before, next: true }));
-    keys.push(...answer.next64 ?? []);
+    const found = await withHidden((hidden) => factsOf(toBytes(root.key), { ...query, hidden, index: before, next: true }))
+      .catch((error) => (error.denied ? null : Promise.reject(error)));
+    keys.push(...found?.answer.next64 ?? []);
   }
-  if (!keys.length || !await hasWrites(keys.length)) throw new ApiError(401, {}); // the user cannot see them all
-  return keys.map(atob);
+  if (keys.length && await hasWrites(keys.length)) return { keys: keys.map(atob) };
+  const lacksRights = (session.restricted || session.barred) && (own || keys.length);
+  return { keys: [], unlisted: lacksRights ? new ApiError(401, {}) : new Error('This member does not list the keys of that transaction.') };
 }
 
 // emptiedBy returns the removals of the directories that were made after an index, and that steps leave empty.

@@ -39,7 +39,7 @@ export async function changedAt(_, revision, signal) {
       keys.push(node.key);
     }
   }
-  return keys;
+  return { keys };
 }
 
 /** @type {Undo['exists']} */
