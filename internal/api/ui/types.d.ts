@@ -132,7 +132,7 @@ interface Api {
   names: Names;
   Tree: new (roots: Root[], changed: () => void) => Tree;
   loginOf(name: string, password: string): Promise<Login>;
-  look(key: string): Promise<{ dir?: boolean; size?: number; expiration?: string; at?: string }>;
+  look(key: string): Promise<{ dir?: boolean; size?: number; expiration?: string; modifiedIndex?: number; at?: string }>;
   read(key: string): Promise<Decoded>;
   decode(node: KeyNode): Decoded;
   suggest(text: string): Promise<string[]>;

@@ -46,6 +46,19 @@ async function aRefreshAddsATTL({ url, dialog, show, shows, click, sees }) {
 }
 
 /** @param {Actor} actor */
+async function anIdleViewReadsNoValue({ page, url, show, shows, sees }) {
+  await put(url, '/svc/idle', { value: 'a long value' });
+  await show('/svc/idle');
+  await shows('a long value');
+  await sees(/^live$/);
+  let inARow = 0; // the view reads the value while it opens
+  await page.waitForRequest((request) => {
+    if (request.url().includes('/v2/keys/svc/idle?')) inARow = request.url().includes('values=false') ? inARow + 1 : 0;
+    return inARow === 3;
+  });
+}
+
+/** @param {Actor} actor */
 async function renewalsDuringAConflict(actor) {
   const { url, dialog, value, click, sees } = actor;
   await register(actor, '/svc/contested');
@@ -138,4 +151,4 @@ async function importOverIt({ url, show, preview, click, sees }) {
 }
 
 runCases([showsTheRenewedTime, aRefreshAddsATTL, renewalsDuringAConflict, removeADirectoryWithATTL, remove, anotherValueIsNoRenewal,
-  saveRenameAndSetTTL, importOverIt]);
+  saveRenameAndSetTTL, importOverIt, anIdleViewReadsNoValue]);

@@ -319,11 +319,11 @@ export async function count(dir) {
   return { keys: answer, lacksHidden };
 }
 
-// look tells what a key is. Of a key with a value, it reads only the size and the TTL.
+// look tells what a key is. Of a key with a value, it reads only the size, the TTL and the index.
 /** @type {Api['look']} */
 export async function look(key) {
   const { node } = await (await request(keyURL(key, { values: false, limit: 1, excerpt: 1 }))).json();
-  return node.dir ? { dir: true } : { size: node.size ?? 0, expiration: node.expiration };
+  return node.dir ? { dir: true } : { size: node.size ?? 0, expiration: node.expiration, modifiedIndex: node.modifiedIndex };
 }
 
 // expiryOf tells when a directory expires, and whether a directory above a name has a TTL.

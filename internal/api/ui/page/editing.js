@@ -173,6 +173,13 @@ class Editing {
     if (gaps === this.gaps) this.told(event); // another read follows a gap
   }
 
+  // poll reads the value only if the key has another index than the page knows.
+  async poll() {
+    const known = !this.missed && !this.gone && this.node;
+    const found = known && await this.api.look(this.name).catch(() => null); // the read reports a failure
+    if (!found || found.modifiedIndex !== known.modifiedIndex) await this.read();
+  }
+
   async save() {
     const { node: over, draft: sent, gaps } = this;
     if (!over || this.saving) return;

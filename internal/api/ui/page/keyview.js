@@ -29,7 +29,8 @@ export function KeyView({ api, tree, name, size, expiration, canWrite, denied, g
   useLayoutEffect(() => e.distrust(), [tree]);
   // An event brings the new value, so it needs no read. v2 can renew or add a TTL without an event.
   const polls = api.version === 'v2';
-  const source = { read: async () => large || e.read(), concerns: () => false, pause: () => (polls ? refreshPoll : 0), denied };
+  const read = async () => large || (polls ? e.poll() : e.read());
+  const source = { read, concerns: () => false, pause: () => (polls ? refreshPoll : 0), denied };
   const { error } = useCurrent(source, [tree, tree.begun, large]);
   useEffect(() => { if (e.saves) saved(); }, [e.saves]);
 
