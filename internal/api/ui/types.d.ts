@@ -100,7 +100,7 @@ interface Role { name: string; read: Grant[]; write: Grant[]; guest?: boolean }
 interface Root { key: string; kind: 'dir' | 'stem' | 'key' }
 
 /** A user's credentials: token for the v3 API, and basic for all other routes. */
-interface Login { name: string; basic: string; token: string }
+interface Login { name: string; basic: string; token: string; paths?: string }
 
 /** Who uses an API, and which requests are worth sending. */
 interface Session {
@@ -114,6 +114,7 @@ interface Session {
   restricted: boolean; // this API has passwords, and the user is not its root
   manages: boolean; // the user may be allowed the history, the warnings and the list of shares
   barred: boolean; // the user may read all but the shared directories, whose names are secret
+  typed: boolean; // a gateway hides the rights, so the user types the roots
 }
 
 /** How an API tells of users and roles; page/access/v2.js describes the functions. */

@@ -287,11 +287,23 @@ async function nameThatIsNotText(user) {
   await user.hasTop(['/svc/web', '/svc/web\\xe9']);
 }
 
+// A gateway may pass on only some routes.
+/** @param {User} user */
+async function gatewayWithoutRoles(user) {
+  await user.page.route('**/v2/auth/self', (route) => route.fulfill({ status: 404, body: '404 page not found\n' }));
+  await arrive(user);
+  await user.dialog.getByLabel('Only these directories').fill('/app/*');
+  await user.signIn('app', 'p');
+  await user.hasTop(['/app']);
+  await view(user, 'Access');
+  await user.sees('they need /v2/auth/self');
+}
+
 journey({}, async (page, url, api) => {
   assert.ok(api === 'v2' || api === 'v3');
   /** @type {User} */
   const user = { ...userOf(page, url), api, admin: api === 'v2' ? adminOfV2(url) : await adminOfV3(url), refused: [] };
   page.on('response', (r) => [400, 401, 403].includes(r.status()) && user.refused.push(`${r.url()} ${r.request().postData()}`));
   const parts = [eachRole, leavesNoRefusal, losesADirectory, oddRoles, seesRoles, manyDirectories, wrongPassword];
-  for (const part of api === 'v2' ? [...parts, nameThatIsNotText, guest] : [...parts, visitor]) await part(user);
+  for (const part of api === 'v2' ? [...parts, nameThatIsNotText, guest, gatewayWithoutRoles] : [...parts, visitor]) await part(user);
 });

@@ -24,7 +24,7 @@ export const everything = { key: '', prefix: true };
 export const openSession = (top) => ({
   known: !guards.length, login: { name: '', basic: '', token: '' }, user: '',
   roles: [], grants: [everything], roots: [{ key: top, kind: 'dir' }],
-  note: '', manages: true, restricted: false, barred: false,
+  note: '', manages: true, restricted: false, barred: false, typed: false,
 });
 
 export const session = openSession(top);

@@ -131,6 +131,9 @@ export function SignIn({ api, why, now, done, close }) {
         <a href=${api.version === 'v2' ? '#v3' : '#/'}>The ${api.version === 'v2' ? 'v3' : 'v2'} keys</a> have users of their own.</div>`}
       <label>Name <input name="user" autocomplete="username" autofocus /></label>
       <label>Password <input name="password" type="password" autocomplete="current-password" /></label>
+      ${api.session.typed && html`
+        <label>Only these directories <input name="paths" placeholder="/app/" aria-describedby="paths" /></label>
+        <p id="paths" class="dim">The page cannot read your rights at /v2/auth/self. Leave the field empty if you may read everything.</p>`}
       ${location.protocol === 'https:' && html`
         <p class="dim">If your certificate names you, leave name and password empty.</p>`}
     <//>`;

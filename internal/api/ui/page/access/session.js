@@ -1,6 +1,6 @@
 // Finds out who the user is, and where their tree begins. Rights only spare the page requests that
 // would be refused and recorded. The server still decides about each request.
-import { everything, guards, holder, rootOf } from '../api.js';
+import { everything, guards, holder, isAbsent, keyURL, openSession, request, rootOf } from '../api.js';
 import { encode } from '../names.js';
 import { inWords } from './words.js';
 
@@ -58,18 +58,36 @@ function omissions(api, access, grants, roots) {
     + 'The tree cannot list them all. Enter the path of a key to open it.';
 }
 
+// typedSession is for a gateway that does not pass on the question for the roles. The user types the directories.
+/** @type {(api: Api, login: Login) => Session} */
+function typedSession({ names }, login) {
+  const keys = [...new Set(login.paths?.match(/[^\s,*]+/g)?.map(names.fromText) ?? [names.top])];
+  return { ...openSession(names.top), known: true, login, user: login.name, typed: true, roots: keys.map((key) => ({ key, kind: 'dir' })) };
+}
+
 // checkedSession tries a password, and changes nothing.
 /** @param {Api} api @param {Fields} fields */
-export const checkedSession = (api, { user, password }) => (
-  api.loginOf(user, password).then((login) => sessionOf(api, login)).catch((error) => {
+export async function checkedSession(api, { user, password, paths }) {
+  const next = await api.loginOf(user, password).then((login) => sessionOf(api, { ...login, paths })).catch((error) => {
     throw error.denied ? new Error(`Wrong name or password for ${api.version} keys.`) : error;
-  }));
+  });
+  for (const { key } of next.typed ? next.roots : []) {
+    await request(keyURL(api.names.inside(key), { values: false, limit: 1 }), {}, next.login.basic).catch((error) => {
+      if (error.denied) throw new Error('Wrong name or password, or you have to name other directories.');
+      if (!isAbsent(error)) throw error;
+    });
+  }
+  return next;
+}
 
 // sessionOf asks the server for the rights of a login.
 /** @type {(api: Api, login?: Login) => Promise<Session>} */
 export async function sessionOf(api, login = api.session.login) {
   const access = await api.loadAccess();
-  const caller = await access.caller(login);
+  const caller = await access.caller(login).catch((error) => {
+    if (error.status !== 404 || api.version !== 'v2') throw error;
+  });
+  if (!caller) return typedSession(api, login);
   const { enabled, roles } = caller;
   const user = caller.user || login.name;
   const isRoot = roles.some((role) => role.name === 'root');
@@ -91,7 +109,7 @@ export async function sessionOf(api, login = api.session.login) {
   else if (!grants.length && !user) note = 'Sign in to see the keys.';
   else if (!grants.length) note = `${user} has no role that may read keys. Ask root for one.`;
   return {
-    known: true, login, user, grants, manages, barred, note,
+    known: true, typed: false, login, user, grants, manages, barred, note,
     roles: enabled ? roles : [], restricted: enabled && !isRoot,
     roots: barred && api.version === 'v3' ? [] : roots, // v3 cannot list the top without all below it
   };

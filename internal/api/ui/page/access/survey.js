@@ -131,6 +131,7 @@ const unserved = ({ status }) => `The other roles and users cannot be read${stat
 /** @type {(api: Api, signal: AbortSignal, last?: Survey) => Promise<Survey>} */
 export async function survey(api, signal, last) {
   const session = await sessionOf(api).catch(explain);
+  if (session.typed) throw new Error('they need /v2/auth/self, which a gateway may not pass on.');
   const refusedBefore = !!last?.refused && !session.roles.some((role) => role.name === 'root');
   if (!session.manages || refusedBefore) return { ...await ownSurvey(api, session), refused: refusedBefore };
   try {
