@@ -55,7 +55,10 @@ class Laws {
     }
     if (!success) return;
     if (url.endsWith('authenticate')) this.tokens.set(JSON.parse(success).token, JSON.parse(String(body)).name);
-    if (url.includes('/v3/') && !success.includes('"succeeded":true')) return;
+    if (url.includes('/v3/') && !success.includes('"succeeded":true')) {
+      for (const key of keys) this.order?.written.delete(key); // a save is repeated if only the key's lease has changed
+      return;
+    }
     this.secrets.delete(value);
     this.drafts = this.drafts.filter(({ text }) => text !== value);
   }
