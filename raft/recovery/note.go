@@ -86,6 +86,18 @@ func updateNote(cfg Config, l layout, md wal.Metadata, newPair string) error {
 	return err
 }
 
+// MoveNote durably makes a data directory's note name the place to which its log was moved.
+func MoveNote(disk fsys.FS, dataDir, walDir string) error {
+	cfg := Config{FS: disk, DataDir: dataDir, Logger: zap.NewNop()}
+	l := layoutOf(cfg)
+	n, err := readNote(cfg, l)
+	if n == nil {
+		return err
+	}
+	n.WALDir = datadir.Absolute(walDir)
+	return durable.Replace(disk, noteFile(l), noteFile(l)+".tmp", 0o600, n.write)
+}
+
 // CheckMount returns an error if the log is missing from a place that was on a mount point, and
 // nothing is mounted there now. It changes nothing, and leaves all other findings to Open.
 func CheckMount(cfg Config) error {

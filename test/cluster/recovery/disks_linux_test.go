@@ -36,6 +36,8 @@ func TestLogOnAnotherDisk(t *testing.T) {
 	a.start()
 	a.has("first")
 	a.keeps("first", "--from-wal-dir", filepath.Join(disk, ".keep-"+filepath.Base(a.kept()[0])))
+	a.keeps("first")
+	server.Pando(t, "inspect", a.kept()[0])
 }
 
 // killedAt starts the member, and kills it when one of its threads begins the nth call that changes a
