@@ -30,7 +30,7 @@ func noteUsers(write func(file string) error, found *bool) func(file string) err
 // warnOfAccess cannot know what has changed since the backup, so it warns if there are users at all.
 func (r *Restore) warnOfAccess(v *store.View, v3Users bool) {
 	_, noV2Users := v.Lookup(v2Users)
-	if r.Warnings != nil && (v3Users || noV2Users == nil) {
+	if r.Warnings != nil && !r.Order.IsSurvivor() && (v3Users || noV2Users == nil) {
 		fmt.Fprintln(r.Warnings, "warning:", AccessWarning)
 	}
 }

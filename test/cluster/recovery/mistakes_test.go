@@ -1,10 +1,12 @@
 package recovery
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"pando/test/harness/must"
 	"pando/test/harness/need"
@@ -132,7 +134,8 @@ func TestBadCommands(t *testing.T) {
 	a.fails("damaged.snap", "recover", damaged)
 	a.fails("no such file", "recover", file+"x")
 	a.fails("a token is required", "rejoin")
-	a.fails("the token is wrong", "rejoin", "10.0.0.1:2380")
+	a.fails("the token is wrong", "rejoin", "pando1_abc")
+	a.fails("http://", "rejoin", "10.0.0.1:2380")
 	a.fails("ftp://", "rejoin", "ftp://10.0.0.1:2380")
 	newMachine(t, "empty", false).fails("there is no log", "recover")
 	a.start()
@@ -167,25 +170,6 @@ func TestRejoinOfTheOtherKind(t *testing.T) {
 	}
 }
 
-// The last survivor is told to rejoin. Its data comes back from where the start has put it.
-func TestMistakenRejoin(t *testing.T) {
-	need.Long(t)
-	t.Parallel()
-	a := startCluster(t, false, 1)[0]
-	last := a.write("last")
-	a.Kill()
-	a.offline("rejoin", "http://"+server.FreeAddr(t))
-	for range 2 { // a restart founds nothing either
-		a.Restart(t)
-		a.AwaitLog(t, "does not answer")
-		a.Kill()
-	}
-	a.offline("recover", a.kept()[0])
-	a.start()
-	a.writeAbove(last, "new")
-	a.has("first", "last", "new")
-}
-
 func TestLinksAreRefused(t *testing.T) {
 	t.Parallel()
 	a := startCluster(t, false, 1)[0]
@@ -197,5 +181,88 @@ func TestLinksAreRefused(t *testing.T) {
 			t.Errorf("the command exits with %d:\n%s", status, out)
 		}
 		must.Succeed(t, os.Remove(path), os.Rename(elsewhere, path))
+	}
+}
+
+// Only the backup tells the machine with --init of the other machine.
+func TestRecoverOnTheFounderComesSecond(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	all := startCluster(t, true, 2)
+	a, b := all[0], all[1]
+	file, saved := a.backup(), filepath.Join(t.TempDir(), "ca")
+	kill(all...)
+	must.Succeed(t, os.Rename(a.CertificateDir(), saved))
+	for _, m := range all {
+		m.loseDisk()
+		m.offline("recover", file, "--ca", saved)
+	}
+	b.start()
+	a.isRefused("already serves a cluster")
+	a.isRefused("already serves a cluster") // a retry repeats the reason
+	a.rejoin(b)
+	a.has("first")
+}
+
+// The operator abandons a recovered cluster for another survivor, and follows the refusal's advice.
+func TestChangeOfMind(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	all := startCluster(t, false, 3)
+	a, b := all[0], all[1]
+	kill(all...)
+	a.offline("recover")
+	for range 3 { // each start raises the term
+		a.Kill()
+		a.start()
+		a.write("abandoned")
+	}
+	last := a.write("abandoned")
+	b.offline("recover")
+	b.isRefused("--bump-index N", "before it starts again")
+	a.Kill()
+	b.offline("recover", "--bump-index", fmt.Sprint(max(last.index, last.revision)+100_000_000))
+	b.start()
+	if now := b.writeAbove(last, "new"); now.term <= last.term {
+		t.Errorf("the term was %d, and is %d", last.term, now.term)
+	}
+	a.rejoin(b)
+	a.has("first", "new")
+}
+
+func TestSurvivorKeepsItsCA(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	a, other := startCluster(t, true, 1)[0], startCluster(t, true, 1)[0]
+	program, saved := a.client(), filepath.Join(t.TempDir(), "ca")
+	kill(a, other)
+	a.fails("is not this member's CA", "recover", "--ca", other.CertificateDir())
+	a.offline("recover", "--ca", a.CertificateDir())
+	must.Succeed(t, os.Rename(a.CertificateDir(), saved))
+	a.offline("recover", "--ca", saved)
+	a.start()
+	must.Return(t)(server.FetchOK(program, "GET", a.Endpoint+"/v2/keys/first", ""))
+}
+
+func TestWhatRecoverSays(t *testing.T) {
+	t.Parallel()
+	need.Long(t)
+	all := startCluster(t, true, 2)
+	a := all[0]
+	file := a.backup()
+	index, _, _ := strings.Cut(strings.TrimPrefix(server.Pando(t, "inspect", file), "index="), " ")
+	written := time.Date(2026, 12, 25, 21, 30, 0, 0, time.UTC)
+	must.Succeed(t, os.Chtimes(file, written, written))
+	kill(all...)
+	ofSurvivor, ofFile := a.offline("recover"), a.offline("recover", file)
+	for _, text := range []string{"time of the backup", "restore that one", "has jumped"} {
+		if strings.Contains(ofSurvivor, text) {
+			t.Errorf("a survivor's command says %q:\n%s", text, ofSurvivor)
+		}
+	}
+	for _, text := range []string{"time of the backup", "index " + index + ",", "2026-12-25T21:30:00Z", "will jump"} {
+		if !strings.Contains(ofFile, text) {
+			t.Errorf("a file's command does not say %q:\n%s", text, ofFile)
+		}
 	}
 }

@@ -165,6 +165,11 @@ func urlsOf(members []peer.Member) (urls []string) {
 	return slices.DeleteFunc(urls, membership.IsUnknownURL)
 }
 
+// LeadsWithout reports whether the cluster of a reply has a leader and a quorum if one member counts as silent.
+func LeadsWithout(ctx context.Context, client peer.Client, r peer.Reply, id uint64) bool {
+	return rules.LeadsWithout(r.Cluster, id, survey(ctx, client, append(urlsOf(r.Members), r.At)))
+}
+
 // surveyWidely is survey, also of the members that the answers name.
 func surveyWidely(ctx context.Context, client peer.Client, known []string) []rules.Status {
 	others := survey(ctx, client, known)

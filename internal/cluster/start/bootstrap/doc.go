@@ -6,7 +6,7 @@
 //
 //	look.go          what the directory holds
 //	prepare.go       before the log opens; enroll.go for --init and --join, restored.go for a backup
-//	order.go         what `pando recover` and `pando rejoin` have ordered
+//	order.go         what `pando recover` and `pando rejoin` have ordered; rejoin.go for the checks of the latter
 //	first.go         the IDs of an empty log; join.go for an existing cluster, discovery.go for --discovery
 //	found.go         whether an empty cluster may begin
 //	bucket.go        --restore, and no empty cluster where a bucket has backups

@@ -36,6 +36,8 @@ type application struct {
 	Secret   []byte   `json:"secret"`
 	Name     string   `json:"name"`
 	PeerURLs []string `json:"peerURLs"`
+	// NeedsQuorum makes an inquiry fail without a quorum. Releases before 1.16.0 ignore it.
+	NeedsQuorum bool `json:"needsQuorum,omitempty"`
 }
 
 // welcome is the answer to an application that was accepted.
@@ -144,7 +146,7 @@ func (j *joiner) askEach(ctx context.Context, cfg *config.Config) (w *welcome, f
 	}
 	answered := false
 	for _, url := range others {
-		w, err := j.ask(ctx, url, application{j.secret, cfg.Name, own})
+		w, err := j.ask(ctx, url, application{Secret: j.secret, Name: cfg.Name, PeerURLs: own})
 		status := peer.StatusOf(err)
 		if err == nil || status/100 == 4 && status != http.StatusTooManyRequests {
 			return w, true, err

@@ -81,6 +81,9 @@ func (s *Service) receive(w http.ResponseWriter, r *http.Request, certified bool
 				note, logging.MarkClients)
 		}
 	}
+	if err == nil && asks.NeedsQuorum {
+		err = s.o.Member.ReadBarrier(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"pando/internal/member/membership"
 	"pando/internal/network/netaddr"
 	"pando/internal/network/peer"
 	"pando/internal/security/ca"
+	"pando/internal/wait"
 	"pando/store"
 )
 
@@ -86,4 +89,19 @@ func (j *joiner) inquire(ctx context.Context, url string) (string, error) {
 		return "", nil
 	}
 	return "", err
+}
+
+// CheckAdmission returns nil if a member accepts the token, and has a quorum. Like inquire, it changes nothing.
+func (t *Token) CheckAdmission(ctx context.Context, s Setup) error {
+	j, limit := newJoiner(t, s), wait.Stretch(inquiryTimeout, s.Config.Election)
+	failures := peer.Each(t.URLs(), func(url string) error {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		_, err := j.ask(ctx, url, application{Secret: j.secret, NeedsQuorum: true})
+		return err
+	})
+	if slices.ContainsFunc(failures, func(err error) bool { return peer.StatusOf(err) == http.StatusBadRequest }) {
+		return nil
+	}
+	return fmt.Errorf("no other member at %v has a quorum and accepts the token: %w", t.Addresses, errors.Join(failures...))
 }

@@ -166,3 +166,16 @@ func (c Cluster) quorumWithout(id uint64) (missing []peer.Member, quorum bool) {
 	}
 	return missing, there > len(all)/2
 }
+
+// LeadsWithout is quorumWithout for somebody who has only the answers. It also requires a leader.
+func LeadsWithout(cluster, id uint64, answers []Status) bool {
+	c := Cluster{Answers: answers}
+	for _, s := range answers {
+		c.Answering = append(c.Answering, s.Member)
+		if s.Leads && s.Cluster == cluster {
+			c.Status = s
+		}
+	}
+	_, quorum := c.quorumWithout(id)
+	return c.Leads && quorum
+}
