@@ -66,7 +66,7 @@ func (s *supervisor) runMember() (err error) {
 	s.begin, err = bootstrap.Prepare(s.life, s.noRepair, enroll.Setup{
 		Config: s.cfg, Disk: host.FS(), Network: s.options.Network, Logger: s.log,
 		Hosts:      func() []string { return ports.Hosts(s.cfg) },
-		PeerClient: func() (*http.Client, error) { return ports.EarlyPeerClient(s.cfg, joinTimeout) },
+		PeerClient: func() (*http.Client, error) { return ports.EarlyPeerClient(s.cfg, s.options.Network, joinTimeout) },
 		CanServe:   func() error { return ports.Check(s.cfg, s.options.Network) },
 	})
 	s.noRepair = ""
