@@ -11,8 +11,8 @@ import (
 	"pando/config"
 	"pando/internal/member/outcome"
 	"pando/internal/network/peer"
-	"pando/internal/wait"
 	"pando/internal/security/access"
+	"pando/internal/wait"
 	"pando/store"
 	"pando/store/compat"
 )

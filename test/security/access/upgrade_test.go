@@ -103,7 +103,11 @@ func TestUpgradeAndDowngradeLockNobodyOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d := deploy(t, o, slices.Clone(o.Args))
+			ofProxy := slices.Clone(o.Args)
+			if at := slices.Index(ofProxy, "--trusted-ca-file"); slices.Contains(ofProxy, waived[0]) {
+				ofProxy = slices.Delete(ofProxy, at, at+2) // the changelog's step for a proxy that stays open
+			}
+			d := deploy(t, o, ofProxy)
 			d.admitsEverybody()
 			d.roll(cluster.Binary{})
 
