@@ -3,6 +3,7 @@
 package streams
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -55,7 +56,7 @@ func TestLongResponsesFollowTheirReader(t *testing.T) {
 	}
 }
 
-// A control group of version 2 counts the sockets' buffers. Without a memory limit, a paused stream
+// A control group of version 2 counts the sockets' buffers. From a memory limit of 1 GiB on, a paused stream
 // keeps the large buffer, and so survives a longer pause.
 func TestPausedStreamHoldsLittleUnderAMemoryLimit(t *testing.T) {
 	need.Test(t, need.Linux())
@@ -63,15 +64,37 @@ func TestPausedStreamHoldsLittleUnderAMemoryLimit(t *testing.T) {
 	const little = 512 << 10
 	for name, o := range map[string]server.Options{"plain": {Client: server.FreeAddr(t)}, "TLS": server.Secure(t)} {
 		t.Run(name, func(t *testing.T) {
-			o.Args = append(o.Args, "--memory-limit=1024")
+			o.Args = append(o.Args, "--memory-limit=1023")
 			if queued := awaitQueuedFor(t, pausedStream(t, o)); queued > little {
 				t.Errorf("the server's socket holds %d bytes", queued)
 			}
 		})
 	}
-	if !host.ReadLimits().MemoryLimited {
-		client := pausedStream(t, server.Options{Client: server.FreeAddr(t)})
-		server.Until(t, "the socket holds more without a limit", func() bool { return awaitQueuedFor(t, client) > little })
+}
+
+func TestPausedStreamGetsAllItsEventsUnderAnAmpleLimit(t *testing.T) {
+	need.Long(t)
+	need.Test(t, need.Linux())
+	t.Parallel()
+	if limits := host.ReadLimits(); limits.MemoryLimited && limits.Memory < 1<<30 {
+		need.Test(t, "needs 1 GiB of memory")
+	}
+	for name, o := range map[string]server.Options{"plain": {Client: server.FreeAddr(t)}, "TLS": server.Secure(t)} {
+		t.Run(name, func(t *testing.T) {
+			const events = 1500
+			o.Args = append(o.Args, "--memory-limit=1024")
+			s, c := server.Start(t, o), server.HTTPClient(o.TLS)
+			stream := server.Open(t, c, s.Endpoint+"/v2/keys/dir?wait=true&recursive=true&stream=true")
+			for i := range events {
+				must.Return(t)(server.FetchOK(c, "PUT", fmt.Sprintf("%s/v2/keys/dir/%d?value=%01000d", s.Endpoint, i, i), ""))
+			}
+			lines := bufio.NewScanner(stream.Body)
+			for i := range events {
+				if !lines.Scan() || !strings.Contains(lines.Text(), fmt.Sprintf(`"/dir/%d"`, i)) {
+					t.Fatalf("event %d is %.100q: %v", i, lines.Text(), lines.Err())
+				}
+			}
+		})
 	}
 }
 
