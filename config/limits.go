@@ -68,8 +68,8 @@ func (f *flags) limitFlags(s *flag.FlagSet) {
 			"Negative: no quota.")
 	sizeVar(s, &l.eventBytes, "event-history-bytes", 0, inBytes,
 		"Maximum total size of the past events kept for v2 watches, in `bytes`. The oldest events are dropped "+
-			"first. 0: an eighth of the memory limit, but at least 16 MiB; down to a quarter of that while the keys "+
-			"fill the memory. Negative: no limit.")
+			"first. 0: an eighth of the memory limit or a sixteenth of the log's disk, whichever is less, but at least "+
+			"16 MiB; down to a quarter of that while the keys fill the memory. Negative: no limit.")
 	sizeVar(s, &l.memory, "memory-limit", 0, inMiB,
 		"Soft memory limit of the process, in `MiB`. The garbage collector works harder as the process nears "+
 			"this limit. The v3 keys may take at most half of it. "+

@@ -31,6 +31,7 @@ import (
 	"pando/internal/cluster/status"
 	"pando/internal/host"
 	"pando/internal/host/datadir"
+	"pando/internal/host/fsys"
 	"pando/internal/logging"
 	"pando/internal/member"
 	"pando/internal/member/clock"
@@ -149,7 +150,7 @@ func (p *parts) prepare() error {
 		DataDir: cfg.DataDir, Forget: cfg.ForceNewCluster, Logger: p.log,
 		Damage: func() error { return p.member.Database().Damage() },
 	})
-	p.eventBytes = cmp.Or(cfg.Limits.EventBytes, host.ProcessMemoryLimit().Events())
+	p.eventBytes = cmp.Or(cfg.Limits.EventBytes, defaultEventBytes(cfg.WALDir))
 	p.clock = clock.New(p.life)
 	tree := store.New(store.Options{HistorySize: cfg.EventHistory, HistoryBytes: p.eventBytes, Now: p.clock.Now})
 	account := quota.NewAccount(tree, host.ReadLimits().Memory)
@@ -248,6 +249,12 @@ func (p *parts) openLog() error {
 	p.log.Info(fmt.Sprintf("this is member %s (%x) of cluster %x", p.cfg.Name, p.member.MemberID(), p.member.ClusterID()))
 	p.begin.LastEntry = p.member.Machine.LastAtStart()
 	return p.begin.LogOpened(p.member.Node, p.ports)
+}
+
+// defaultEventBytes bounds v2's event history by the memory, and by the log's disk. Snapshots wait for a heavy
+// history, so the log grows to three times its size, and a full disk would refuse the entries that shorten the log.
+func defaultEventBytes(walDir string) int64 {
+	return min(host.ProcessMemoryLimit().Events(), max(fsys.Size(walDir)/16, host.MinEvents))
 }
 
 // fitEvents lets v2's past events give way to the keys, unless the operator has set their bound.

@@ -20,7 +20,10 @@ func ProcessMemoryLimit() MemoryLimit { return MemoryLimit(min(debug.SetMemoryLi
 func (l MemoryLimit) Tree() int64 { return int64(max(l/8*3, min(l/2, 19<<20))) }
 
 // Events is the default bound of the event history. quota.Account lowers it beside many keys.
-func (l MemoryLimit) Events() int64 { return int64(max(l/8, 16<<20)) }
+func (l MemoryLimit) Events() int64 { return int64(max(l/8, MinEvents)) }
+
+// MinEvents is the least default bound of the event history.
+const MinEvents = 16 << 20
 
 // Log is how much log leads to a snapshot at the latest, and how much stays in memory for followers.
 // A start reads up to twice as much, and LateLog more.

@@ -2,6 +2,7 @@ package fsys
 
 import (
 	"errors"
+	"path/filepath"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -18,6 +19,20 @@ func Free(dir string) (int64, error) {
 		return 0, err
 	}
 	return freeOf(&fs), nil
+}
+
+// Size is how many bytes the disk has that dir is on, or will be created on. A disk whose size is unknown
+// has more than any caller needs.
+func Size(dir string) int64 {
+	var fs unix.Statfs_t
+	if err := unix.Statfs(dir, &fs); err != nil && dir != filepath.Dir(dir) {
+		return Size(filepath.Dir(dir))
+	}
+	unit := blockSize(&fs)
+	if fs.Blocks == 0 || unit == 0 || fs.Blocks > unlimited/unit {
+		return unlimited
+	}
+	return int64(fs.Blocks * unit)
 }
 
 func freeOf(fs *unix.Statfs_t) int64 {

@@ -53,6 +53,15 @@ func fillUp(t *testing.T, s *server.Server, c content) (index uint64) {
 	return 0
 }
 
+func TestOverwritingALargeValueDoesNotFillTheDisk(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(server.SmallDisk(t, "256m"), "not", "yet", "there")
+	s := server.Start(t, server.Options{Dir: dir, Args: []string{"--memory-limit=16384"}})
+	for i := range 600 {
+		server.Send(t, http.MethodPut, s.Endpoint+"/v2/raw/conf", fmt.Sprint(i, strings.Repeat("v", 1e6)))
+	}
+}
+
 // checkFull holds a server on a full disk to what it promises.
 func checkFull(t *testing.T, s *server.Server, c content, index uint64) {
 	t.Helper()
