@@ -15,6 +15,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"pando/internal/host/durable"
 	"pando/internal/host/fsys"
 )
 
@@ -47,7 +48,7 @@ func WriteDatabase(f fsys.FS, dir string, index uint64, d Database) error {
 	if err != nil {
 		return errors.Join(err, d.Close())
 	}
-	_, err = d.WriteTo(&syncer{file: file})
+	_, err = d.WriteTo(&summer{file: durable.Gentle(file)})
 	if err == nil {
 		err = file.Sync()
 	}
@@ -202,7 +203,7 @@ func save(f fsys.FS, name string, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyBuffer(&syncer{file: file}, onlyReader{r}, make([]byte, 256<<10))
+	_, err = io.CopyBuffer(&summer{file: durable.Gentle(file)}, onlyReader{r}, make([]byte, 256<<10))
 	if err == nil {
 		err = file.Sync()
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"pando/internal/host/durable"
 	"pando/internal/host/fsys"
 )
 
@@ -43,7 +44,7 @@ func Receive(f fsys.FS, dir string, r io.Reader) (*Received, error) {
 			return err
 		}
 		defer func() { err = errors.Join(err, file.Close()) }()
-		if _, err := io.CopyN(&syncer{file: file}, in, size); err != nil {
+		if _, err := io.CopyN(&summer{file: durable.Gentle(file)}, in, size); err != nil {
 			return short(err)
 		}
 		return file.Sync()

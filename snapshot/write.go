@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"pando/internal/host/durable"
 	"pando/internal/host/fsys"
 	"pando/internal/wait"
 )
@@ -19,9 +20,6 @@ import (
 const (
 	suffix        = ".snap"
 	scratchSuffix = ".snap.tmp"
-	// syncEvery is how much is written before it is synced, in bytes: one large sync at the end would make the log
-	// wait for the disk.
-	syncEvery = 4 << 20
 )
 
 // Payload is what goes into a snapshot. WriteTo is called twice and must write the same bytes both times.
@@ -109,7 +107,7 @@ func fill(f fsys.FS, name string, m Meta, p Payload) (size int64, err error) {
 	if _, err := file.Write(head); err != nil {
 		return 0, err
 	}
-	out := &syncer{file: file, crc: crc32.Checksum(head[covered:], castagnoli)}
+	out := &summer{file: durable.Gentle(file), crc: crc32.Checksum(head[covered:], castagnoli)}
 	buffered := bufio.NewWriterSize(out, 64<<10)
 	if _, err := p.WriteTo(buffered); err != nil {
 		return 0, err
@@ -134,24 +132,17 @@ func appendFixed(b []byte, v uint32) []byte {
 	return append(b, byte(v)|0x80, byte(v>>7)|0x80, byte(v>>14)|0x80, byte(v>>21)|0x80, byte(v>>28))
 }
 
-// syncer writes to a file, sums up what it writes, and syncs it now and then.
-type syncer struct {
-	file  fsys.File
-	crc   uint32
-	n     int64
-	dirty int64 // bytes since the last sync
-	pacer wait.Pacer
+// summer writes to a file, and sums up what it writes.
+type summer struct {
+	counter
+	file fsys.File
+	crc  uint32
 }
 
-func (s *syncer) Write(b []byte) (int, error) {
+func (s *summer) Write(b []byte) (int, error) {
 	n, err := s.file.Write(b)
 	s.crc = crc32.Update(s.crc, castagnoli, b[:n])
-	s.n += int64(n)
-	s.pacer.Worked(n)
-	if s.dirty += int64(n); err == nil && s.dirty >= syncEvery {
-		s.dirty = 0
-		err = s.file.Datasync()
-	}
+	_, _ = s.counter.Write(b[:n])
 	return n, err
 }
 

@@ -41,28 +41,10 @@ func Create(disk fsys.FS, name string, mode fs.FileMode, write func(fsys.File) e
 	if err != nil {
 		return err
 	}
-	if err = write(&paced{File: f}); err == nil {
+	if err = write(Gentle(f)); err == nil {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
-}
-
-// paced is a file that is synced after every syncEvery bytes. One large sync at the end would hold up
-// the log of a server on the same disk.
-type paced struct {
-	fsys.File
-	dirty int // bytes since the last sync
-}
-
-const syncEvery = 1 << 20
-
-func (p *paced) Write(b []byte) (int, error) {
-	n, err := p.File.Write(b)
-	if p.dirty += n; err == nil && p.dirty >= syncEvery {
-		p.dirty = 0
-		err = p.Datasync()
-	}
-	return n, err
 }
 
 // Rename moves a file or a directory. Its new name is durable when Rename returns nil.
