@@ -24,6 +24,7 @@ type Form struct {
 	Turns      int           // that the sides of a comparison take within it
 	Quiet      time.Duration // that a server has next to nothing to do in before it is measured again
 	Idle       time.Duration // that a cluster is watched while it does nothing
+	Tail       time.Duration // of the shorter load whose slowest requests are measured
 	Clients    []int         // that throughput is measured with
 	Keys       []int         // that servers are filled with, ascending
 	Fills      int           // rounds of that
@@ -36,12 +37,12 @@ type Form struct {
 // Full is what the page is made of, Quick is to try whether everything works.
 var (
 	Full = Form{
-		Rounds: 6, Duration: time.Second, Turns: 2, Quiet: 500 * time.Millisecond, Idle: 5 * time.Second,
+		Rounds: 6, Duration: time.Second, Turns: 2, Quiet: 500 * time.Millisecond, Idle: 5 * time.Second, Tail: 25 * time.Second,
 		Clients: []int{1, 4, 16, 64, 256, 1024}, Keys: []int{1_000, 10_000, 100_000, 1_000_000},
 		Fills: 1, Watchers: 10_000, FanOut: 8_000, Neighbours: 40,
 	}
 	Quick = Form{
-		Rounds: 2, Duration: 500 * time.Millisecond, Turns: 2, Quiet: 500 * time.Millisecond, Idle: time.Second,
+		Rounds: 2, Duration: 500 * time.Millisecond, Turns: 2, Quiet: 500 * time.Millisecond, Idle: time.Second, Tail: 200 * time.Millisecond,
 		Clients: []int{1, 16, 64}, Keys: []int{1_000, 10_000}, Fills: 1, Watchers: 1000, FanOut: 800, Neighbours: 40, Once: true,
 	}
 )
@@ -93,6 +94,8 @@ var measures = append([]measure{
 	{"put-one", requests("put", 1, 1)},
 	{"three-put", requests("put", 3, busy)},
 	{"three-put-one", requests("put", 3, 1)},
+	{"tail", tail(1)},
+	{"three-tail", tail(3)},
 	{"everyday", everyday},
 	{"quiet", quiet},
 	{"distance", distance},

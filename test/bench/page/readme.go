@@ -16,6 +16,7 @@ var headlineTable = regexp.MustCompile(`(?m)^\| on \w+ cores.*\n(\|.*\n)+`)
 var headlines = []row{
 	{"v2 reads a second, from 64 clients", "get", "rate"},
 	{"v2 writes a second, from 64 clients to three members", "three-put", "rate"},
+	{"p99 of 1,000 v2 writes of 4 KB a second to three members", "three-tail", "large-p99-us"},
 	{"v3 writes a second, from 64 clients", "v3", "put-rate"},
 	{"median time until a v2 watcher at another member sees a write", "quiet", "poll-p50-us"},
 	{"memory per v2 key, with {n} keys", "keys", "key-bytes"},

@@ -93,6 +93,16 @@ var sections = map[string][]row{
 		{"v2 PUT, one client", "put-one", "p50-us"},
 		{"v2 PUT, one client, three members", "three-put-one", "p50-us"},
 	},
+	"tail": {
+		{"1,000 PUTs of 4 KB a second: p99", "tail", "large-p99-us"},
+		{"1,000 PUTs of 4 KB a second: p99.9", "tail", "large-p999-us"},
+		{"5,000 PUTs of 100 B a second: p99", "tail", "small-p99-us"},
+		{"5,000 PUTs of 100 B a second: p99.9", "tail", "small-p999-us"},
+		{"1,000 PUTs of 4 KB a second, three members: p99", "three-tail", "large-p99-us"},
+		{"1,000 PUTs of 4 KB a second, three members: p99.9", "three-tail", "large-p999-us"},
+		{"5,000 PUTs of 100 B a second, three members: p99", "three-tail", "small-p99-us"},
+		{"5,000 PUTs of 100 B a second, three members: p99.9", "three-tail", "small-p999-us"},
+	},
 	"distance": {
 		{"v2 PUT at the leader, round trip of 30 ms", "distance", "put-30-p50-us"},
 		{"v2 quorum GET at the leader, round trip of 30 ms", "distance", "leader-30-p50-us"},
@@ -127,7 +137,7 @@ var sections = map[string][]row{
 
 func allRows() []row {
 	return slices.Concat(sections["quiet"], sections["v2"], sections["everyday"], sections["wear"], sections["v3"],
-		sections["latency"], sections["distance"], sections["neighbours"], sections["keys"], sections["waiting"])
+		sections["latency"], sections["tail"], sections["distance"], sections["neighbours"], sections["keys"], sections["waiting"])
 }
 
 // rowOf returns the row of a figure. It has to exist.
