@@ -166,6 +166,21 @@ func TestKeysStopShortOfTheMemory(t *testing.T) {
 	}
 }
 
+// The manual's remedy for a limit that the server cannot see is ulimit -d with twice that limit.
+func TestUlimitStandsInForAHiddenLimit(t *testing.T) {
+	t.Parallel()
+	need.Full(t)
+	script := filepath.Join(t.TempDir(), "capped")
+	server.WriteProgram(t, script, "#!/bin/sh\necho $$ >"+need.MemoryGroup(t, 128<<20)+" && ulimit -d 262144 &&\n"+
+		`exec unshare --mount sh -c 'mount -t tmpfs none /sys/fs/cgroup && exec "$0" "$@"' '`+server.Build(t)+"' \"$@\"\n")
+	c := &capped{t: t, options: server.Options{Binary: script, Args: []string{unhurried}}}
+	c.start()
+	c.fill(load{nameBytes: 200})
+	c.refuses("a range deletion", deleteAll)
+	c.crashAndStart()
+	c.removeInSteps()
+}
+
 func TestKeysThatComeAndGoAreNeverRefused(t *testing.T) {
 	t.Parallel()
 	need.Long(t)

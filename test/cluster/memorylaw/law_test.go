@@ -208,3 +208,25 @@ func TestDeletingAllKeysOfAFullAccount(t *testing.T) {
 	must.Succeed(t, a.run("rm", "--v3", "-r", "/v3"))
 	l.checkAlive()
 }
+
+// A member that catches up by a snapshot holds v2's keys twice, which a full account has no room for. The
+// manual advises replacing such a member.
+func TestAMemberOfAFullClusterCanBeReplaced(t *testing.T) {
+	need.Full(t)
+	l := newLaw(t, 128<<20)
+	a := l.newActor(t.Context())
+	a.member, a.dir, a.padding, a.value, a.perRequest = l.members[0], "/v2", "", strings.Repeat("v", 1000), 128
+	fillTree := func() { t.Log(a.repeat(func(keys []string) error { return a.putV2(keys, 0) })) }
+	fillTree()
+	inV3 := *a
+	inV3.dir, inV3.padding, inV3.value = "/v3", strings.Repeat("n", 200), ""
+	t.Log(fillV3.do(&inV3))
+
+	late := l.members[2]
+	l.cluster.MoveLeader(l.members[0].Member)
+	late.Stop()
+	fillTree()
+	server.Pando(t, "rejoin", l.members[0].PeerURL, "--data-dir", late.Dir)
+	late.Launch()
+	l.checkAlive()
+}

@@ -119,6 +119,21 @@ func TestFullDisk(t *testing.T) {
 }
 
 // No room for the first file: refused, and nothing is in the way once there is room.
+func TestABackupLeadsOutOfAFullDisk(t *testing.T) {
+	t.Parallel()
+	s, c := server.Start(t, server.Options{Dir: filepath.Join(server.SmallDisk(t, "40m"), "data"), Args: quick}), content{}
+	fillUp(t, s, c)
+	file, dir := filepath.Join(t.TempDir(), "backup.snap"), t.TempDir()
+	server.Pando(t, "--endpoints", s.Endpoint, "backup", file)
+	server.Pando(t, "restore", file, "--data-dir", dir)
+	restored := server.Start(t, server.Options{Dir: dir})
+	for key, value := range c {
+		if a := server.Do(t, restored.Endpoint, http.MethodGet, keys.Path(key)); !a.OK() || a.Node.Value != value {
+			t.Fatalf("%s is %.100v", key, a)
+		}
+	}
+}
+
 func TestNoSpaceAtFirstStart(t *testing.T) {
 	disk := server.SmallDisk(t, "4m")
 	dir := filepath.Join(disk, "data")
