@@ -13,6 +13,28 @@ import (
 	"pando/store"
 )
 
+// When many clients write at once, the poller's goroutine serves their writes itself:
+//
+//  1. The poller parses a request, and asks whether it is brief (ServeClients in package ports).
+//  2. If so, the poller calls the handler, which parses the command and checks the client's rights.
+//  3. writeLater reserves room in the quota, queues the proposal, and holds the response.
+//  4. The poller drives the log once, for all requests that have arrived together.
+//  5. The log calls setOutcome, and one of a few workers calls respond.
+//
+// Steps 1 to 3 must never wait, because that goroutine serves many other connections. So each possible
+// wait is predicted before it can begin, and its request then gets a goroutine of its own:
+//
+//	httpapi.IsWrite   another kind of request, or a compressed body
+//	Member.MayWait    a shared key, whose copy may wait for the v3 database (Database.NearQuota)
+//	Gate.AwaitState   a member that does not know yet whether there are passwords
+//	request.mustWait  a password to verify, the agreed time, a leader, or a directory's TTL
+//
+// Declare a new wait in mustWait, or in Member.MayWait if only the member can foresee it. Step 5 may wait,
+// but has to call willWait first, so that the other responses get another worker.
+//
+// A repeated GET must not wait either, because it runs inside its socket's read callback (instant.go in
+// package httpserver). AwaitState and mustWait predict its waits too.
+
 // heldWrite is a write whose response is held until the log has answered.
 type heldWrite struct {
 	request                  // a copy, without the form. It gets its writer when the response is due
