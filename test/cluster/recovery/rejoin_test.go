@@ -39,9 +39,9 @@ func TestRejoinOfAMemberThatTheQuorumNeeds(t *testing.T) {
 		a, b, c := all[0], all[1], all[2]
 		before, address := b.write("first"), a.address()
 		kill(b, c)
-		b.offline("rejoin", address)
+		b.staysOut(address, "no leader without this member") // its data may be an old copy, which must not vote
+		must.Succeed(t, os.Remove(filepath.Join(b.Dir, "next-start")))
 		b.start()
-		b.Said(t, "`pando rejoin` is cancelled")
 		if now := b.writeAbove(before, "new"); now.member != before.member || len(b.kept()) > 0 {
 			t.Errorf("the member was at %+v, is at %+v, and has kept %v", before, now, b.kept())
 		}

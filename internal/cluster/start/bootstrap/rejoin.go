@@ -19,11 +19,11 @@ import (
 // A rejoin waits for rejoinTimeout, because the cluster may be electing a leader, or applying an addition.
 const rejoinTimeout, rejoinPause = 5 * time.Second, 250 * time.Millisecond
 
-// errNeeded says that a rejoin would take a vote from the member's own cluster.
-var errNeeded = errors.New("this member's cluster has no leader without it. Bring back or replace the missing members first")
+const ifLost = "Start the missing members. If they are lost, run `pando recover` on a survivor"
 
 // checkRejoin returns nil if the cluster of the order works without this member's data, and expects the member.
-// Any error but errNeeded leaves the order, because the old data must not start beside a recovered cluster.
+// An error leaves the order. The old data must not start unasked, because it may be an old copy whose vote would
+// undo writes, or belong to a cluster that has been recovered elsewhere.
 func (s *Start) checkRejoin(ctx context.Context, client peer.Client, m enroll.Setup, o *backup.Order) error {
 	for end := time.Now().Add(client.Limit(rejoinTimeout)); ; {
 		err := s.askCluster(ctx, client, m, o.Join)
@@ -33,8 +33,8 @@ func (s *Start) checkRejoin(ctx context.Context, client peer.Client, m enroll.Se
 		case err == nil:
 			return nil
 		case time.Now().After(end), peer.StatusOf(err) == http.StatusForbidden:
-			return fmt.Errorf("`pando rejoin` is refused: %w. Nothing was moved. If the command was meant for "+
-				"another machine, remove %s", err, backup.OrderFile(s.disk, s.Config.DataDir).Path)
+			return fmt.Errorf("`pando rejoin` is refused: %w. Nothing was moved. If this member's data is sound, "+
+				"and the command was meant for another machine, remove %s", err, backup.OrderFile(s.disk, s.Config.DataDir).Path)
 		}
 		wait.Sleep(ctx, rejoinPause)
 	}
@@ -51,7 +51,7 @@ func (s *Start) askCluster(ctx context.Context, client peer.Client, m enroll.Set
 	for _, r := range replies {
 		own := r.Member != 0 && old.SameCluster(r.Identity) // etcd names no member, and shows no votes
 		if own && lists(r, old.Member) && !repair.LeadsWithout(ctx, client, r, old.Member) {
-			return errNeeded
+			return errors.New("the cluster has no leader without this member. " + ifLost)
 		}
 	}
 	if token != nil {
@@ -68,8 +68,8 @@ func (s *Start) askCluster(ctx context.Context, client peer.Client, m enroll.Set
 	}
 	seat := r.Members[i]
 	if seat.Started() && !repair.LeadsWithout(ctx, client, r, seat.ID) {
-		return fmt.Errorf("the cluster at %s shows no leader without %s: start its other members. "+
-			"If they run etcd, first remove that member, and run %s", join, seat, add)
+		return fmt.Errorf("the cluster at %s shows no leader without %s. %s. "+
+			"If they run etcd, first remove this member, and run %s", join, seat, ifLost, add)
 	}
 	return nil
 }

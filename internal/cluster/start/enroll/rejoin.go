@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"pando/internal/member/membership"
@@ -103,5 +104,5 @@ func (t *Token) CheckAdmission(ctx context.Context, s Setup) error {
 	if slices.ContainsFunc(failures, func(err error) bool { return peer.StatusOf(err) == http.StatusBadRequest }) {
 		return nil
 	}
-	return fmt.Errorf("no other member at %v has a quorum and accepts the token: %w", t.Addresses, errors.Join(failures...))
+	return fmt.Errorf("no other member at %s has a quorum and accepts the token: %w", strings.Join(t.Addresses, ", "), errors.Join(failures...))
 }

@@ -167,7 +167,7 @@ func (c Cluster) quorumWithout(id uint64) (missing []peer.Member, quorum bool) {
 	return missing, there > len(all)/2
 }
 
-// LeadsWithout is quorumWithout for somebody who has only the answers. It also requires a leader.
+// LeadsWithout reports whether the members' answers show a leader, and a quorum without one member.
 func LeadsWithout(cluster, id uint64, answers []Status) bool {
 	c := Cluster{Answers: answers}
 	for _, s := range answers {
