@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// minPiece is how many bytes are written between two syncs on a fast disk.
-	minPiece = 512 << 10
+	// These bound how many bytes are written between two syncs. A fast disk gets the smallest pieces.
+	minPiece, maxPiece = 512 << 10, 8 << 20
 	// pieceRate sizes the pieces on a disk whose syncs are slow, in bytes a second. Small pieces would
 	// take such a disk so long that the log would wait for its next segment, and would spare the log little.
 	pieceRate = 100 << 20
@@ -51,7 +51,9 @@ func (g *gentle) inPieces(b []byte, write func(piece []byte, done int) (int, err
 	return done, nil
 }
 
-func (g *gentle) piece() int { return max(minPiece, int(g.quickest.Seconds()*pieceRate)) }
+func (g *gentle) piece() int {
+	return min(max(minPiece, int(g.quickest.Seconds()*pieceRate)), maxPiece)
+}
 
 func (g *gentle) sync() error {
 	began := time.Now()

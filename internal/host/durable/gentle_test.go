@@ -35,11 +35,11 @@ func (f *slowFile) Datasync() error {
 }
 
 func TestPiecesGrowWithTheDisksLatency(t *testing.T) {
-	content := bytes.Repeat([]byte("0123456"), 1<<20)
+	content := bytes.Repeat([]byte("012345678"), 1<<20)
 	for latency, want := range map[time.Duration][]int{
-		time.Millisecond:      slices.Repeat([]int{minPiece}, 13),
-		20 * time.Millisecond: {minPiece, 2 << 20, 2 << 20, 2 << 20},
-		time.Second:           {minPiece},
+		time.Millisecond:      slices.Repeat([]int{minPiece}, 17),
+		20 * time.Millisecond: {minPiece, 2 << 20, 2 << 20, 2 << 20, 2 << 20},
+		time.Second:           {minPiece, maxPiece},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &slowFile{latency: latency}
