@@ -43,7 +43,7 @@ func unsecured(t *testing.T) (*inprocess.Member, *Service, *Token) {
 // apply asks for a place, as a machine without a certificate.
 func apply(t *testing.T, s *Service, token *Token, name string) (w welcome, err error) {
 	client := inprocess.Hosts{"m1.invalid:2380": s.GuardPeerPort(nil)}.Client().HTTP
-	asks := application{token.Secret[:], name, inprocess.URLs(2)}
+	asks := application{Secret: token.Secret[:], Name: name, PeerURLs: inprocess.URLs(2)}
 	err = call(t.Context(), client, http.MethodPost, token.URLs()[0]+access.JoinPath, asks, &w)
 	return w, err
 }
