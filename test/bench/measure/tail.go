@@ -3,8 +3,10 @@ package measure
 import (
 	"context"
 	"fmt"
+	"syscall"
 	"time"
 
+	"pando/internal/wait"
 	"pando/test/harness/server"
 )
 
@@ -23,6 +25,8 @@ func tail(members int) func(*Bench, context.Context, string) {
 	return func(b *Bench, ctx context.Context, name string) {
 		b.inTurns(ctx, name, 0, b.Form.fewRounds(), func(t *turn) (all figures) {
 			for _, l := range tailLoads {
+				syscall.Sync()
+				wait.Sleep(ctx, b.Form.Tail/2) // a disk stalls for some seconds after the last load's files are removed
 				var servers []*server.Server
 				if members == 1 {
 					servers = append(servers, t.start())
