@@ -78,7 +78,7 @@ publish-files: check-tag ## creates the GitHub release from the changelog and th
 .PHONY: tested-binary
 ifndef PANDO_TEST_BINARY
 TESTED := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/pando-test/checkouts$(CURDIR)/pando
-test test-short prove test-race test-ci-suites test-last-release test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
+test test-short prove test-race test-ci-short test-ci-suites test-last-release test-clients test-ports: export PANDO_TEST_BINARY = $(TESTED)
 tested-binary:
 	@go build -ldflags=-w -o '$(TESTED)' .
 endif
@@ -92,28 +92,39 @@ MAIN = $(addprefix pando/,test/conformance raft test/data/kill test/tour raft/wa
 .PHONY: test test-short
 test: tested-binary ## etcd's recorded responses, the core's units, the simulation, kill -9, and three members; needs only Go
 	@$(SHORT) $(MAIN)
-test-short: tested-binary ## the product's and the suites' short tests; AFTER_TEST=yes omits those of make test; needs only Go
-	@$(SHORT) $(filter-out pando/test/bench% pando/test/harness/% $(if $(AFTER_TEST),$(MAIN)),$(call with-tests,./raft ./test/... ./...))
+test-short: tested-binary ## the product's and the suites' short tests; needs only Go
+	@$(SHORT) $(call short,./raft ./test/... ./...)
+short = $(filter-out pando/test/bench% pando/test/harness/%,$(call with-tests,$1))
+
+# CI runs each short test once. The race detector takes the product's packages, but it skips some tests of these folders.
+NOT_RACED = $(sort $(dir $(shell grep -r -l --include='*_test.go' 'need\.NoRaceDetector' .)))
+CI_SUITES = $(shell sed 's/\#.*//' .ci/suites)
+.PHONY: test-ci-short
+test-ci-short: tested-binary ## the short tests that no other step of CI runs
+	@$(SHORT) $(filter-out $(MAIN) $(CI_SUITES:./%=pando/%),$(call short,./test/... $(NOT_RACED)))
 
 # A Mac runs this target, with GNU make 3.81.
 .PHONY: smoke
 smoke: build ## starts bin/pando, and uses both APIs before and after a restart; also works on macOS
 	@test/harness/smoke.sh '$(OUT)'
 
-# The suites below test/ are left out: the detector sees nothing of the processes that they start. The simulation has one
-# goroutine, so two seeds do. Without inlining the build takes a quarter less time. By default, each process would sleep for a
-# second before it exits.
-.PHONY: test-race
+# Without inlining, the build takes a quarter less time. The simulation has one goroutine, so two seeds do. By default, each
+# process would sleep for a second before it exits.
+RACE = -tags long -race -gcflags='all=-l -dwarf=false'
+.PHONY: test-race test-race-server
 test-race: tested-binary ## the product's packages with their long tests, under the race detector; needs a C compiler
-	@CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 GORACE=atexit_sleep_ms=0 \
-		$(TEST) -tags long -p 3 -race -gcflags='all=-l -dwarf=false' ./raft $(PRODUCT)
+	@CGO_ENABLED=1 PANDO_SIMULATION_SEEDS=2 GORACE=atexit_sleep_ms=0 $(TEST) -p 3 $(RACE) ./raft $(PRODUCT)
+test-race-server: ## suites with real clients, against a server under the race detector; needs a C compiler
+	@CGO_ENABLED=1 go build -ldflags=-w $(RACE) -o bin/raced/pando .
+	@PANDO_TEST_BINARY='$(CURDIR)/bin/raced/pando' test/harness/races.sh \
+		$(TEST) -p 2 $(addprefix ./test/,api/share api/streams conformance tour)
 
 # The earlier releases and the server with faults are built before any cluster starts.
 BUILD_BINARIES = go test -count=1 -vet=off -timeout $(TIMEOUT) -tags long ./test/harness/binaries
 .PHONY: test-ci-suites prove test-last-release
 test-ci-suites: tested-binary ## the long suites that .ci/suites lists
 	@$(BUILD_BINARIES)
-	@$(TEST) -tags long -p 3 $(shell sed 's/#.*//' .ci/suites)
+	@$(TEST) -tags long -p 3 $(CI_SUITES)
 prove: tested-binary ## every suite of a release that has not yet passed on this code; installs programs, and needs root
 	@SUITE='$(LONG)' PREPARE='test/harness/install/install.sh && $(BUILD_BINARIES)' test/harness/prove/prove.sh
 test-last-release: tested-binary ## the last release's version of each test that has changed since, against this binary

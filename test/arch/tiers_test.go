@@ -52,7 +52,8 @@ func (f testFunc) isLong() bool {
 	return tagged || calls(f.Body, "need", "Long")
 }
 
-// runsInCI reports whether `make test-short`, the race detector or one of CI's suites runs the test.
+// runsInCI reports whether a step of CI runs the test. `make test-ci-short` takes the short tests
+// that the race detector and the suites omit.
 func (f testFunc) runsInCI(suites []string) bool {
 	if calls(f.Body, "need", "Full", "Etcd238", "Etcd35", "OldEtcd") {
 		return false

@@ -23,7 +23,7 @@ git diff --quiet "$last" -- internal/api/ui/page || export PANDO_TEST_WALKS=100
 # The jobs with containers install packages, so they run one at a time. They mostly wait.
 machines=(test-{deployed,chart,image,packages,ports})
 # The longest jobs come first. The tests of virtual and lives cannot run in parallel, so several processes share them.
-jobs=(test/program/browser test/security/hostile test/cluster/{scenario,beside} test-race fuzz test-last-release
+jobs=(test/program/browser test/security/hostile test/cluster/{scenario,beside} test-race{,-server} fuzz test-last-release
 	'test/cluster/virtual -run ^TestReverts' 'test/cluster/virtual -run ^Test[A-L]' 'test/cluster/virtual -skip ^TestReverts|^Test[A-L]'
 	'test/cluster/lives -run ^TestLives$/[02468]$' 'test/cluster/lives -run ^TestLives$/[13579]$' 'test/cluster/lives -skip ^TestLives$'
 	lint test-simulation)
@@ -37,6 +37,7 @@ inputs() {
 	case $folder in
 	lint) git ls-files --stage ':!*.md' ;;
 	test-race) git ls-files --stage ':!*.md' ':!test' ;;
+	test-race-server) git ls-files --stage test/api test/conformance test/tour ;;
 	test-simulation) git ls-files --stage raft ;;
 	test-last-release) git ls-files --stage test ':!*.md' ;;
 	fuzz) git grep -l '^func Fuzz' -- '*_test.go' | xargs -r dirname | xargs -r git ls-files --stage ;;
