@@ -147,7 +147,6 @@ func TestWritersShareBatches(t *testing.T) {
 	}
 }
 
-// A read after ReadIndex sees every write that was answered before it.
 func TestSnapshotsShortenTheReplay(t *testing.T) {
 	dir := t.TempDir()
 	cfg := testConfig(t, fsys.OS, dir)

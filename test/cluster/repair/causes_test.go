@@ -292,6 +292,18 @@ func TestWhatIsNotRepaired(t *testing.T) {
 	refused(t, m, "another cluster", "--data-dir", strangers[0].Dir)
 
 	flipLog(t, m.Dir)
+	all[1].Stop()
+	older := t.TempDir() + "/pando" // 1.0.0 lacks the flag --repair
+	server.WriteProgram(t, older, "#!/bin/bash\nexec "+server.Release(t, "1.0.0")+` "${@/--repair/--enable-v2}"`)
+	all[1].Become(cluster.Binary{Path: older})
+	all[1].Start()
+	refused(t, m, "earlier release")
+	refused(t, m, "already been bootstrapped", "--data-dir", t.TempDir())
+	m.AwaitLog("--repair does not apply: " + all[1].PeerURL + " runs etcd or an earlier release")
+	all[1].Stop()
+	all[1].Become(cluster.Binary{})
+	all[1].Start()
+
 	c.Remove(m, all[1])
 	refused(t, m, "it was removed")
 	m.Wipe()
