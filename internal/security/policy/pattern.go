@@ -135,13 +135,18 @@ func grantsOfV3(permissions []*authpb.Permission) Grants {
 	return g.plus(Grants{})
 }
 
-// convert copies a list of strings into a list of another type of string.
-func convert[To, From ~string](list []From) []To {
+// mapped returns the result of f for each element of a list. It never returns nil.
+func mapped[To, From any](list []From, f func(From) To) []To {
 	out := make([]To, len(list))
 	for i, element := range list {
-		out[i] = To(element)
+		out[i] = f(element)
 	}
 	return out
+}
+
+// convert copies a list of strings into a list of another type of string.
+func convert[To, From ~string](list []From) []To {
+	return mapped(list, func(element From) To { return To(element) })
 }
 
 // sortedSet returns the distinct elements of some lists in a new list, which is nil if it is empty.

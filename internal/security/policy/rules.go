@@ -71,10 +71,7 @@ func (s *Service) accountsV3() Accounts {
 }
 
 func spellAll(names []string) []string {
-	spelled := make([]string, len(names))
-	for i, name := range names {
-		spelled[i] = spell(name)
-	}
+	spelled := mapped(names, spell)
 	slices.Sort(spelled)
 	return slices.Compact(spelled)
 }

@@ -46,14 +46,14 @@ func (w *writer) write(ctx context.Context, s step) error {
 
 // writeV2 makes a step in one log entry.
 func (w *writer) writeV2(ctx context.Context, s step) (err error) {
-	v2, from, name := w.v2, w.from, Unspell(s.name)
+	v2, from, name, roles := w.v2, w.from, Unspell(s.name), mapped(s.roles, Unspell)
 	// The lists are never nil, because etcd's clients expect a list and not null.
 	patterns := &auth.Permissions{KV: auth.Patterns{Read: convert[string](s.grants.Read), Write: convert[string](s.grants.Write)}}
 	switch s.action {
 	case removeUser:
 		err = unlessMissing(v2.DeleteUser(ctx, from, name))
 	case takeRoles:
-		_, _, err = v2.PutUser(ctx, from, auth.User{User: name, Revoke: unspellAll(s.roles)})
+		_, _, err = v2.PutUser(ctx, from, auth.User{User: name, Revoke: roles})
 	case revoke:
 		_, _, err = v2.PutRole(ctx, from, auth.Role{Role: name, Revoke: patterns})
 	case removeRole:
@@ -63,9 +63,9 @@ func (w *writer) writeV2(ctx context.Context, s step) (err error) {
 	case grant:
 		_, _, err = v2.PutRole(ctx, from, auth.Role{Role: name, Grant: patterns})
 	case addUser:
-		err = v2.AddCertifiedUser(ctx, from, name, unspellAll(s.roles)...)
+		err = v2.AddCertifiedUser(ctx, from, name, roles...)
 	case giveRoles:
-		_, _, err = v2.PutUser(ctx, from, auth.User{User: name, Grant: unspellAll(s.roles)})
+		_, _, err = v2.PutUser(ctx, from, auth.User{User: name, Grant: roles})
 	}
 	return err
 }
@@ -75,14 +75,6 @@ func unlessMissing(err error) error {
 		return nil
 	}
 	return err
-}
-
-func unspellAll(names []string) []string {
-	raw := make([]string, len(names))
-	for i, name := range names {
-		raw[i] = Unspell(name)
-	}
-	return raw
 }
 
 // writeV3 makes a step in one log entry for each role or range.
