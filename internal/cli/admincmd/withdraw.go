@@ -151,11 +151,6 @@ func hasUser(a *policy.Accounts, name string) bool {
 	return found
 }
 
-func hasRole(a *policy.Accounts, name string) bool {
-	_, found := a.Roles[name]
-	return found
-}
-
 // UserRemove removes a user.
 func UserRemove(ctx context.Context, s *session.Session, c account.Registry, name string) error {
 	remove := func(c account.Registry) error { return c.RemoveUser(ctx, name) }
@@ -212,7 +207,7 @@ func RoleRemove(ctx context.Context, s *session.Session, c account.Registry, nam
 	return withdrawal{
 		change: func(r *policy.Rules) error {
 			for user, roles := range r.V2.Users {
-				if !hasRole(&r.V2, name) || !slices.Contains(roles, name) {
+				if !r.V2.HasRole(name) || !slices.Contains(roles, name) {
 					continue
 				}
 				if err := c.RevokeUser(ctx, policy.Unspell(user), []string{name}); err != nil {
@@ -221,9 +216,9 @@ func RoleRemove(ctx context.Context, s *session.Session, c account.Registry, nam
 			}
 			return remove(c)
 		},
-		inV2: func(r *policy.Rules) bool { return hasRole(&r.V2, name) },
+		inV2: func(r *policy.Rules) bool { return r.V2.HasRole(name) },
 		inV3: func(r *policy.Rules) []v3Command {
-			if !hasRole(&r.V3, name) {
+			if !r.V3.HasRole(name) {
 				return nil
 			}
 			return []v3Command{{[]string{"role", "remove", name}, remove}}

@@ -178,7 +178,7 @@ func (p *planner) isRemoved(role string) bool {
 
 // comesOrGoes reports whether the import adds or removes a role. A user whom the file does not name loses
 // such a role, because v2 keeps the name of a removed role, and revives it with the next role of that name.
-func (p *planner) comesOrGoes(role string) bool { return p.roleAfter[role] != p.has.hasRole(role) }
+func (p *planner) comesOrGoes(role string) bool { return p.roleAfter[role] != p.has.HasRole(role) }
 
 func (p *planner) planUsers() error {
 	for name, has := range p.has.Users {

@@ -88,7 +88,8 @@ func (r *Rules) inUse() []API {
 	return slices.DeleteFunc(slices.Clone(bothAPIs), func(api API) bool { return !r.of(api).InUse })
 }
 
-func (a *Accounts) hasRole(name string) bool {
+// HasRole reports whether a role exists.
+func (a *Accounts) HasRole(name string) bool {
 	_, found := a.Roles[name]
 	return found
 }
