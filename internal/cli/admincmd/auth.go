@@ -16,20 +16,11 @@ import (
 
 // AuthEnable turns authentication on in one API.
 func AuthEnable(ctx context.Context, s *session.Session, words []string) error {
-	if s.V3 { // v3 has no guest
-		return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c account.Registry) error {
+	return withAccounts(ctx, s, words, session.Target{Key: keyspace.Root, Auth: true}, func(c account.Registry) error {
+		if s.V3 { // v3 has no guest
 			return acknowledge(s.Console, c.EnableAuth(ctx), authEnabled)
-		})
-	}
-	if err := noWords(words); err != nil {
-		return err
-	}
-	c, err := s.NewClient()
-	if err != nil {
-		return err
-	}
-	return s.WithSpaceOf(ctx, c, true, session.Target{Key: keyspace.Root, Auth: true}, func(keyspace.Space) error {
-		return enableV2(ctx, s, c)
+		}
+		return enableV2(ctx, s, c.(*client.Client))
 	})
 }
 
