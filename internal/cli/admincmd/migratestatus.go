@@ -11,6 +11,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"pando/client"
 	"pando/internal/cli/console"
 	"pando/internal/cli/exit"
@@ -151,7 +153,7 @@ func printPrograms(con *console.Console, m client.Migration) error {
 func printComparison(con *console.Console, c migrate.Comparison) {
 	if len(c.Compared) > 0 && len(c.Differences) == 0 {
 		fmt.Fprintf(con.Out, "%d v2 keys and directories agree on %s. Hidden keys were not compared.\n",
-			c.Nodes, migrate.Enumerate(c.Compared))
+			c.Nodes, english.WordSeries(c.Compared, "and"))
 	}
 	for _, d := range c.Differences {
 		how := fmt.Sprintf("%d in all, such as %q", d.Nodes, d.Example)

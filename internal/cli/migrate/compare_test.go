@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dustin/go-humanize/english"
+
 	"pando/client"
 	"pando/httpapi"
 	"pando/test/harness/apitest"
@@ -137,7 +139,7 @@ func TestUnreadMembersNeverAgree(t *testing.T) {
 		}
 		got := Compare(ctx, all.sources)
 		cancel(nil)
-		if Enumerate(got.Compared) != c.compared || !strings.Contains(fmt.Sprint(got.Unread), c.unread) ||
+		if english.WordSeries(got.Compared, "and") != c.compared || !strings.Contains(fmt.Sprint(got.Unread), c.unread) ||
 			len(got.Differences) > 0 || len(got.Compared)+len(got.Unread) != 3 {
 			t.Errorf("%s: %+v", name, got)
 		}

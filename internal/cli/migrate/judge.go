@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"pando/internal/cluster/etcd3"
 	"pando/store/compat"
 )
@@ -112,17 +114,8 @@ func judgeMembers(f Facts, r *Report) {
 	case outOfReach, r.Move == Stopped, len(r.Obstacles) > len(silent):
 		r.Next = nextFix
 	default:
-		r.Next = fmt.Sprintf(nextSilent, Enumerate(silent))
+		r.Next = fmt.Sprintf(nextSilent, english.WordSeries(silent, "and"))
 	}
-}
-
-// Enumerate joins names as a sentence does: "a, b and c".
-func Enumerate(names []string) string {
-	last := len(names) - 1
-	if last < 1 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
 // judgeEtcd3 is Judge for the versions that Pando can run beside.
