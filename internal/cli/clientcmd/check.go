@@ -80,14 +80,16 @@ func (l commandLine) check(s *session.Session) error {
 	if l.cmd.isForShells() || (s.Etcdctl && l.cmd.isOfEtcd()) {
 		return nil
 	}
-	for _, check := range []func() error{
-		l.checkFlags, l.checkDashes, l.checkWords, l.checkConditions, l.checkGlobalFlags, l.checkRules, s.CheckFlags,
-	} {
-		if err := check(); err != nil {
+	general := []rule{
+		commandLine.checkFlags, commandLine.checkDashes, commandLine.checkWords,
+		commandLine.checkConditions, commandLine.checkGlobalFlags,
+	}
+	for _, rule := range append(general, l.cmd.rules...) {
+		if err := rule(l); err != nil {
 			return err
 		}
 	}
-	return nil
+	return s.CheckFlags()
 }
 
 // checkFlags checks both sides of the command's name apart. A shell's alias may put defaults before
@@ -177,15 +179,6 @@ func (l commandLine) checkGlobalFlags() error {
 // A rule refuses parts of a command line that do not go together. It names a flag with its dashes,
 // and an argument as the command's help does.
 type rule func(commandLine) error
-
-func (l commandLine) checkRules() error {
-	for _, rule := range l.cmd.rules {
-		if err := rule(l); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // needs is the rule that some parts have an effect only beside another part.
 func needs(needed string, parts ...string) rule {
