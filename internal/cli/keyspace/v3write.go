@@ -21,7 +21,8 @@ const (
 
 // Write implements Space. Each batch is one transaction.
 func (v *V3) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteOptions) error {
-	return v.withWriter(o, func(w *writer) error { return w.write(ctx, writes) })
+	groups := Map(writes, func(one Write) ([]Write, bool) { return []Write{one}, true })
+	return v.withWriter(o, func(w *writer) error { return w.writeGroups(ctx, groups) })
 }
 
 // Repeat is Write for a mirror's events. It leaves out what would change nothing, and keeps the events
@@ -34,15 +35,18 @@ func (v *V3) Repeat(ctx context.Context, events []Write, o WriteOptions) error {
 }
 
 func (v *V3) withWriter(o WriteOptions, use func(*writer) error) error {
-	if o.Leases != nil {
-		return use(v.newWriter(o.Leases, o))
+	w := &writer{v: v, o: o, maxWrites: batchWrites, maxBytes: batchBytes}
+	switch {
+	case o.Leases != nil:
+		w.leases = o.Leases
+	case o.Foreign:
+		leases := &newLeases{v: v, granted: map[origin]int64{}}
+		defer leases.warnOfUnknown()
+		w.leases = leases
+	default:
+		w.leases = sameLeases{}
 	}
-	if !o.Foreign {
-		return use(v.newWriter(sameLeases{}, o))
-	}
-	leases := &newLeases{v: v, granted: map[origin]int64{}}
-	defer leases.warnOfUnknown()
-	return use(v.newWriter(leases, o))
+	return use(w)
 }
 
 // writer gathers writes into transactions.
@@ -55,10 +59,6 @@ type writer struct {
 	maxWrites, maxBytes int
 }
 
-func (v *V3) newWriter(leases Leaser, o WriteOptions) *writer {
-	return &writer{v: v, leases: leases, o: o, maxWrites: batchWrites, maxBytes: batchBytes}
-}
-
 // SizeOf counts the key twice, for a comparison, and some bytes for the encoding.
 func SizeOf(batch ...Write) (size int) {
 	for _, w := range batch {
@@ -67,10 +67,6 @@ func SizeOf(batch ...Write) (size int) {
 		}
 	}
 	return size
-}
-
-func (w *writer) write(ctx context.Context, writes iter.Seq2[Write, error]) error {
-	return w.writeGroups(ctx, Map(writes, func(one Write) ([]Write, bool) { return []Write{one}, true }))
 }
 
 // writeGroups ends a batch only between two groups. No group may have a key twice.
