@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -52,17 +51,15 @@ func (v *V2) Write(ctx context.Context, writes iter.Seq2[Write, error], o WriteO
 // the deepest level first. Otherwise each directory would hold up all writes until it is empty.
 func directoriesByLevel(writes iter.Seq2[Write, error]) iter.Seq2[Write, error] {
 	return func(yield func(Write, error) bool) {
-		levels, postponed := map[int][]Write{}, 0
+		var postponed []Write
 		flush := func() bool {
-			for _, level := range slices.Backward(slices.Sorted(maps.Keys(levels))) {
-				for _, w := range levels[level] {
-					if !yield(w, nil) {
-						return false
-					}
+			slices.SortStableFunc(postponed, func(a, b Write) int { return strings.Count(b.Key, "/") - strings.Count(a.Key, "/") })
+			for _, w := range postponed {
+				if !yield(w, nil) {
+					return false
 				}
 			}
-			clear(levels)
-			postponed = 0
+			postponed = nil
 			return true
 		}
 		for w, err := range writes {
@@ -70,14 +67,12 @@ func directoriesByLevel(writes iter.Seq2[Write, error]) iter.Seq2[Write, error] 
 				yield(w, err)
 				return
 			}
-			due := postponed == maxPostponed || (postponed > 0 && !w.Remove)
+			due := len(postponed) == maxPostponed || !w.Remove
 			if due && !flush() {
 				return
 			}
 			if w.Remove && w.Dir {
-				level := strings.Count(w.Key, "/")
-				levels[level] = append(levels[level], w)
-				postponed++
+				postponed = append(postponed, w)
 			} else if !yield(w, nil) {
 				return
 			}
