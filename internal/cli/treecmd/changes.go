@@ -155,9 +155,6 @@ func (c comparison) treeChanges(pairs iter.Seq2[keyspace.Pair, error]) iter.Seq2
 	})
 }
 
-// writeFunc is the Write of a Space or of a Replica.
-type writeFunc func(context.Context, iter.Seq2[keyspace.Write, error], keyspace.WriteOptions) error
-
 // tally counts changes by their sign.
 type tally map[byte]int
 
@@ -171,8 +168,7 @@ func (t tally) report(dir string) console.Object {
 
 // applyChanges writes the changes, and sums them up. With client.Absent it leaves a key alone that somebody
 // else has created meanwhile. It stops at the first failure.
-func applyChanges(ctx context.Context, con *console.Console, verb string, c comparison, write writeFunc,
-	exist client.Exist) (tally, error) {
+func applyChanges(ctx context.Context, con *console.Console, verb string, c comparison, exist client.Exist) (tally, error) {
 	written := func() {}
 	if c.space.Flat() { // the changes are found while they are written
 		step := con.Progress(verb, c.count)
@@ -211,7 +207,7 @@ func applyChanges(ctx context.Context, con *console.Console, verb string, c comp
 		}
 		return done(w, nil)
 	}
-	return count, write(ctx, writes, o)
+	return count, c.space.Write(ctx, writes, o)
 }
 
 // applyAndPrune is applyChanges with the removals last, so a refused write leaves the old keys in place.
@@ -238,7 +234,7 @@ func applyAndPrune(ctx context.Context, con *console.Console, writing string, c 
 			break
 		}
 		part.allowed = func(ch change) bool { return (ch.sign == '-') == pruning && !swapped[ch.Key] && c.allowed(ch) }
-		count, err := applyChanges(ctx, con, verb, part, c.space.Write, exist)
+		count, err := applyChanges(ctx, con, verb, part, exist)
 		if err != nil {
 			return nil, err
 		}

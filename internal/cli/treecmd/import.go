@@ -151,7 +151,7 @@ func (i *importFlags) write(ctx context.Context, con *console.Console, space key
 	case i.prune:
 		summary, err = applyAndPrune(ctx, con, "importing", c, exist)
 	default:
-		summary, err = applyChanges(ctx, con, "importing", c, space.Write, exist)
+		summary, err = applyChanges(ctx, con, "importing", c, exist)
 	}
 	if err != nil {
 		return err

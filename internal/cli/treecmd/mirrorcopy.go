@@ -178,7 +178,7 @@ func (m *mirroring) writeDifferences(ctx context.Context, c comparison) (summary
 	if m.prune && !m.to.Flat() { // a key may have to replace a directory, or the reverse
 		summary, err = applyAndPrune(ctx, m.s.Console, "copying", c, client.Whatever)
 	} else {
-		summary, err = applyChanges(ctx, m.s.Console, "copying", c, m.replica.Write, client.Whatever)
+		summary, err = applyChanges(ctx, m.s.Console, "copying", c, client.Whatever)
 	}
 	if m.isOutdated(err) {
 		return nil, fmt.Errorf("the destination has changed during the copy: %v", err) // no refusal, so insist repeats it
