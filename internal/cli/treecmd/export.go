@@ -11,7 +11,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"pando/client"
 	"pando/internal/cli/console"
@@ -67,32 +66,6 @@ func Export(f *flags.Set) session.Action {
 	}
 }
 
-// wireNode is a node as the API writes it.
-type wireNode struct {
-	Key           string      `json:"key,omitempty"`
-	Key64         []byte      `json:"key64,omitempty"`
-	Value         *string     `json:"value,omitempty"`
-	Value64       []byte      `json:"value64,omitempty"`
-	Dir           bool        `json:"dir,omitempty"`
-	Expiration    *time.Time  `json:"expiration,omitempty"`
-	TTL           int64       `json:"ttl,omitempty"`
-	Nodes         []*wireNode `json:"nodes,omitzero"`
-	ModifiedIndex uint64      `json:"modifiedIndex,omitempty"`
-	CreatedIndex  uint64      `json:"createdIndex,omitempty"`
-}
-
-func newWireNode(n *client.Node) *wireNode {
-	e := v3file.Encodable(n)
-	w := &wireNode{
-		Key: n.Key, Key64: e.Key64, Value64: e.Value64, Dir: n.Dir, Expiration: n.Expiration, TTL: n.TTL,
-		ModifiedIndex: n.ModifiedIndex, CreatedIndex: n.CreatedIndex,
-	}
-	if !n.Dir && e.Value64 == nil {
-		w.Value = &n.Value
-	}
-	return w
-}
-
 // entriesOf has the node of a listing, and then what is below it.
 func entriesOf(l *keyspace.Listing) iter.Seq2[keyspace.Entry, error] {
 	return func(yield func(keyspace.Entry, error) bool) {
@@ -121,9 +94,11 @@ func exportJSON(con *console.Console, l *keyspace.Listing) error {
 		if err != nil {
 			return err
 		}
-		w := newWireNode(e.Node)
+		w := v3file.NodeOf(e.Node)
+		w.Key, w.Expiration = e.Key, e.Expiration // v2 sends the key even beside key64
+		w.ModifiedIndex, w.CreatedIndex = e.ModifiedIndex, e.CreatedIndex
 		if e.Full || e.Dir && e.Depth == 1 && nested == 0 { // or the file would look like a listing that is not recursive
-			w.Nodes = []*wireNode{}
+			w.Nodes = []v3file.Node{}
 		}
 		node.Reset()
 		if err := to.Encode(w); err != nil {

@@ -5,25 +5,38 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
 )
 
-// node is an element of a list in JSON.
-type node struct {
-	Key           string  `json:"key,omitempty"`
-	Key64         []byte  `json:"key64,omitempty"`
-	Value         *string `json:"value,omitempty"`
-	Value64       []byte  `json:"value64,omitempty"`
-	Dir           bool    `json:"dir,omitempty"`
-	TTL           int64   `json:"ttl,omitempty"`
-	Lease         int64   `json:"lease,omitempty,string"` // keys with the same one expire together
-	ModifiedIndex uint64  `json:"modifiedIndex,omitempty"`
-	CreatedIndex  uint64  `json:"createdIndex,omitempty"`
+// Node is a node as an export writes it in JSON. The fields have the order of the v2 API.
+type Node struct {
+	Key           string     `json:"key,omitempty"`
+	Key64         []byte     `json:"key64,omitempty"`
+	Value         *string    `json:"value,omitempty"`
+	Value64       []byte     `json:"value64,omitempty"`
+	Dir           bool       `json:"dir,omitempty"`
+	Expiration    *time.Time `json:"expiration,omitempty"` // only for v2
+	TTL           int64      `json:"ttl,omitempty"`
+	Lease         int64      `json:"lease,omitempty,string"` // keys with the same one expire together
+	Nodes         []Node     `json:"nodes,omitzero"`         // only for v2
+	ModifiedIndex uint64     `json:"modifiedIndex,omitempty"`
+	CreatedIndex  uint64     `json:"createdIndex,omitempty"`
 	// Level is how far the first key of a bare list is below the exported directory, unless that is 1.
 	Level *int `json:"level,omitempty"`
+}
+
+// NodeOf fills in the fields that every export has.
+func NodeOf(n *client.Node) Node {
+	e := Encodable(n)
+	one := Node{Key: e.Key, Key64: e.Key64, Value64: e.Value64, Dir: e.Dir, TTL: e.TTL, Lease: e.Lease}
+	if !e.Dir && e.Value64 == nil {
+		one.Value = &e.Value
+	}
+	return one
 }
 
 // Encodable returns a copy of a node whose key and value JSON keeps whole. nil stays nil.
@@ -53,7 +66,7 @@ func WriteJSON(w *bufio.Writer, l *keyspace.Listing, nodes keyspace.Nodes) error
 	}
 	fmt.Fprintf(w, `{"action":"get","api":"v3","revision":%d,"node":{%q:%s,"dir":true,"nodes":`+"\n",
 		l.Index, field, text)
-	addIndexes := func(one *node, n *client.Node) {
+	addIndexes := func(one *Node, n *client.Node) {
 		one.ModifiedIndex, one.CreatedIndex = n.ModifiedIndex, n.CreatedIndex
 	}
 	if err := writeList(w, nodes, addIndexes); err != nil {
@@ -66,7 +79,7 @@ func WriteJSON(w *bufio.Writer, l *keyspace.Listing, nodes keyspace.Nodes) error
 // WriteFlat writes a bare list.
 func WriteFlat(w *bufio.Writer, l *keyspace.Listing) error {
 	first := true
-	addLevel := func(one *node, n *client.Node) {
+	addLevel := func(one *Node, n *client.Node) {
 		if first {
 			if level := levelOf(n.Key, l.Node.Key); level != 1 {
 				one.Level = &level
@@ -90,7 +103,7 @@ func levelOf(key, dir string) int {
 }
 
 // writeList writes a node on each line. After a failure the list stays open, so nobody imports it.
-func writeList(w *bufio.Writer, nodes keyspace.Nodes, complete func(*node, *client.Node)) error {
+func writeList(w *bufio.Writer, nodes keyspace.Nodes, complete func(*Node, *client.Node)) error {
 	to := json.NewEncoder(w)
 	to.SetEscapeHTML(false)
 	fmt.Fprint(w, "[")
@@ -99,11 +112,7 @@ func writeList(w *bufio.Writer, nodes keyspace.Nodes, complete func(*node, *clie
 		if err != nil {
 			return err
 		}
-		e := Encodable(n)
-		one := node{Key: e.Key, Key64: e.Key64, Value64: e.Value64, Dir: e.Dir, TTL: e.TTL, Lease: e.Lease}
-		if !e.Dir && e.Value64 == nil {
-			one.Value = &e.Value
-		}
+		one := NodeOf(n)
 		complete(&one, n)
 		fmt.Fprint(w, separator)
 		if err := to.Encode(one); err != nil {
