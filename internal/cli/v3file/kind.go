@@ -2,6 +2,8 @@ package v3file
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"io"
 	"regexp"
 )
@@ -27,41 +29,43 @@ func KindOf(content *io.SectionReader) Kind {
 	if regexp.MustCompile(`^(\s|#.*\n|---)*` + yamlHead).Match(head) {
 		return YAML
 	}
-	d := json.NewDecoder(rewound(content))
-	switch first, _ := d.Token(); first {
-	case json.Delim('{'):
+	d := jsontext.NewDecoder(rewound(content), json.DefaultOptionsV1())
+	switch first, _ := d.ReadToken(); first.Kind() {
+	case '{':
 		return kindOfObject(d)
-	case json.Delim('['):
-		if second, _ := d.Token(); second == json.Delim('{') || second == json.Delim(']') {
+	case '[':
+		if second, _ := d.ReadToken(); second.Kind() == '{' || second.Kind() == ']' {
 			return List
 		}
 	}
 	return Other
 }
 
-func kindOfObject(d *json.Decoder) Kind {
+func kindOfObject(d *jsontext.Decoder) Kind {
 	var api field
 	var header struct {
 		Cluster  field `json:"cluster_id"`
 		Revision field
 	}
 	node, kvs, foreign := false, false, false
-	for d.More() {
-		name, err := d.Token()
+	for next := d.PeekKind(); next != '}' && next != ']'; next = d.PeekKind() {
+		token, err := d.ReadToken()
+		name := token.String()
 		if node = node || name == "node"; node && api.text == "v3" {
 			return Export
 		}
-		switch name {
-		case "api":
-			err, foreign = d.Decode(&api), true
-		case "header":
-			err = d.Decode(&header)
-		case "kvs":
-			kvs, err = skip(d)
-		case nil:
+		switch {
+		case err != nil:
+		case name == "api":
+			err, foreign = jsonv2.UnmarshalDecode(d, &api), true
+		case name == "header":
+			err = jsonv2.UnmarshalDecode(d, &header)
+		case name == "kvs":
+			kvs = d.PeekKind() == '['
+			err = d.SkipValue()
 		default:
 			foreign = foreign || name != "count" && name != "more" && name != "prefix"
-			_, err = skip(d)
+			err = d.SkipValue()
 		}
 		if err != nil {
 			return Other
@@ -77,25 +81,4 @@ func kindOfObject(d *json.Decoder) Kind {
 		return Etcdctl
 	}
 	return Other
-}
-
-// skip reads past a value. Of a list it holds one element at a time.
-func skip(d *json.Decoder) (list bool, err error) {
-	first, err := d.Token()
-	if _, opens := first.(json.Delim); !opens {
-		return false, err
-	}
-	list = first == json.Delim('[')
-	for err == nil && d.More() {
-		if !list {
-			_, err = d.Token()
-		}
-		if err == nil {
-			err = d.Decode(new(json.RawMessage))
-		}
-	}
-	if err == nil {
-		_, err = d.Token()
-	}
-	return list, err
 }
