@@ -25,7 +25,7 @@ func (f *flags) help() string {
 			b.WriteString(namesOnly(g.set))
 			continue
 		}
-		b.WriteString(flaghelp.Entries(g.set))
+		g.set.VisitAll(func(fl *flag.Flag) { b.WriteString(flaghelp.Entry(fl, "")) })
 	}
 	return b.String()
 }

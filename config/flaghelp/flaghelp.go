@@ -33,13 +33,6 @@ func Entry(fl *flag.Flag, short string) string {
 	return "  " + heading + "\n" + Wrap(words, "        ", terminalWidth)
 }
 
-// Entries returns the entries of all flags in a set.
-func Entries(set *flag.FlagSet) string {
-	var all strings.Builder
-	set.VisitAll(func(fl *flag.Flag) { all.WriteString(Entry(fl, "")) })
-	return all.String()
-}
-
 // Synopsis returns a flag with its argument, such as "--ttl <seconds>".
 func Synopsis(fl *flag.Flag) string {
 	argument, _ := flag.UnquoteUsage(fl)
