@@ -128,10 +128,7 @@ func holdsData(dir string) bool {
 }
 
 func sameFile(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
+	first, _ := os.Stat(a) // SameFile is false for a missing file
+	second, _ := os.Stat(b)
+	return os.SameFile(first, second)
 }
