@@ -1,7 +1,6 @@
 package flags
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -70,7 +69,8 @@ func (f *Set) Check(mayBeEmpty ...string) error {
 			return fmt.Errorf("--%s is negative", use.Name)
 		}
 		value, repeated := earlier[use.Name]
-		if repeated && value != use.Value && !collects(fl) {
+		_, collects := fl.Value.(collector)
+		if repeated && value != use.Value && !collects {
 			return fmt.Errorf("--%s is given twice, but takes only one value", use.Name)
 		}
 		earlier[use.Name] = use.Value
@@ -81,9 +81,4 @@ func (f *Set) Check(mayBeEmpty ...string) error {
 // isFlag reports whether a word is one of the set's flags, or the "--" that ends them.
 func (f *Set) isFlag(word string) bool {
 	return word == "--" || (strings.HasPrefix(word, "-") && f.Lookup(Name(word)) != nil)
-}
-
-func collects(fl *flag.Flag) bool {
-	_, ok := fl.Value.(collector)
-	return ok
 }
