@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"slices"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -30,10 +31,7 @@ func mayHaveV2Keys(ctx context.Context, c *client.Client, dir string) bool {
 	if err != nil {
 		return true
 	}
-	for _, node := range listing.Node.Nodes {
-		if !node.Dir || mayHaveV2Keys(ctx, c, node.Key) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(listing.Node.Nodes, func(n *client.Node) bool {
+		return !n.Dir || mayHaveV2Keys(ctx, c, n.Key)
+	})
 }
