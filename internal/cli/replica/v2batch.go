@@ -70,7 +70,9 @@ func (r *v2Replica) repeatBatch(ctx context.Context, batch []keyspace.Write) (wr
 		}
 	}
 	r.inDoubt = 0
-	err = r.writeOps(ctx, opsFor(events, there))
+	if ops := opsFor(events, there); len(ops) > 0 {
+		_, err = r.Txn(ctx, ops...)
+	}
 	switch {
 	case errors.Is(err, client.ErrNoTxn): // a member runs etcd
 		r.noTxn = true
@@ -109,14 +111,6 @@ func (r *v2Replica) readKeys(ctx context.Context, batch []keyspace.Write) (map[s
 		there[ops[i].Key] = found.Node
 	}
 	return there, err
-}
-
-func (r *v2Replica) writeOps(ctx context.Context, ops []client.Op) error {
-	if len(ops) == 0 {
-		return nil
-	}
-	_, err := r.Txn(ctx, ops...)
-	return err
 }
 
 // opsFor leaves out the events that would change nothing. It updates there, so that each event is
