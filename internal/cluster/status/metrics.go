@@ -17,16 +17,26 @@ import (
 // State is what a scrape reads.
 func (r *Reporter) State() metrics.State {
 	st, v, hub := r.Member.Status(), r.Member.View(), r.Member.Store.Hub()
-	size := v.KeySpace()
+	size, v3 := v.KeySpace(), r.Member.Database().Usage()
 	now := metrics.State{
 		Member: st.MemberID, Leader: st.Leader, Term: st.Term, Applied: st.Applied,
-		Pending: r.Member.Pending(), DiskFull: st.DiskFull, Learner: r.Member.IsLearner(st.MemberID), Quota: r.Member.Database().Usage().Quota,
+		Pending: r.Member.Pending(), DiskFull: st.DiskFull, Learner: r.Member.IsLearner(st.MemberID), Quota: v3.Quota,
 		Operations: r.Member.Store.Counted(),
 		Watches:    hub.Asked(), Watchers: hub.Watchers(), HistoryEvents: hub.Len(),
 		KeyNodes: size.Nodes, KeyData: size.Bytes, V2Bytes: quota.Used(v), ClockAhead: r.Clock.Ahead(),
 		Quarantined: r.Checker.Refusal() != nil, Differing: len(r.Checker.Differing()), Agreed: r.Checker.Agreed(),
-		DependsOnOneSite: sites.Danger(r.Member) != "",
+		DependsOnOneSite: sites.Danger(r.Member) != "", OffsiteFailures: offsite.NoFailures(),
+		Leases: v3.Leases, Alarms: len(v3.Alarms), NoSpace: r.V3 != nil && r.V3.RefusesWrites(), Shares: len(v.CompleteShares()),
 	}
+	if r.Backups != nil {
+		b := r.Backups.Status()
+		now.BackupEvery, now.BackupSuccess, now.BackupFailures = r.Member.Config.Backups.Every, b.Success, b.Failures
+	}
+	if r.Offsite != nil {
+		o := r.Offsite.Status()
+		now.OffsiteEvery, now.OffsiteSuccess, now.OffsiteFailures = o.Every, o.Success, o.Failures
+	}
+	now.HistoryDropped, now.AuditLogDropped = r.Member.Audit.Dropped()
 	now.V2Quota, now.QuotaRefused = r.Member.Quota.Usage()
 	now.KeyMemory, now.KeyMemoryLimit = r.Member.Account.Usage()
 	now.Committed, now.Version, now.ClusterVersion = r.Member.Committed(), etcdversion.Server, v.ClusterVersion()
@@ -46,31 +56,6 @@ func (r *Reporter) State() metrics.State {
 		}
 	}
 	return now
-}
-
-// v3State is what a scrape reads of the v3 API.
-func (r *Reporter) v3State() metrics.V3State {
-	usage := r.Member.Database().Usage()
-	return metrics.V3State{
-		Leases: usage.Leases, Alarms: len(usage.Alarms), Shares: len(r.Member.View().CompleteShares()),
-		NoSpace: r.V3 != nil && r.V3.RefusesWrites(),
-	}
-}
-
-func (r *Reporter) offsiteMetrics() metrics.OffsiteState {
-	if r.Offsite == nil {
-		return metrics.OffsiteState{Failures: offsite.NoFailures()}
-	}
-	now := r.Offsite.Status()
-	return metrics.OffsiteState{Every: now.Every, Success: now.Success, Failures: now.Failures}
-}
-
-func (r *Reporter) backupMetrics() metrics.BackupState {
-	if r.Backups == nil {
-		return metrics.BackupState{}
-	}
-	now := r.Backups.Status()
-	return metrics.BackupState{Every: r.Member.Config.Backups.Every, Success: now.Success, Failures: now.Failures}
 }
 
 // Engine is the engine's own view, for /debug/vars.

@@ -102,10 +102,6 @@ func New(s Sources) *Reporter {
 	m := s.Member
 	m.Metrics.HideDirectories(r.namesAreSecret)
 	m.Metrics.CountShares(func() []string { return m.View().Shares })
-	m.Metrics.ShowAudit(m.Audit.Dropped)
-	m.Metrics.ShowBackups(r.backupMetrics)
-	m.Metrics.ShowOffsite(r.offsiteMetrics)
-	m.Metrics.ShowV3(r.v3State)
 	return r
 }
 

@@ -88,12 +88,9 @@ func useEverything() *Metrics {
 	m := New("", func() (uint64, uint64) { return 1, 0 }, func() State {
 		return State{
 			Operations: map[string]store.Count{"get": {}, "set": {}, "expire": {}},
-			Peers:      []Peer{{}}, ClusterVersion: "3.4.0",
+			Peers:      []Peer{{}}, ClusterVersion: "3.4.0", OffsiteFailures: map[string]uint64{"log": 0},
 		}
 	})
-	m.ShowAudit(func() (uint64, uint64) { return 0, 0 })
-	m.ShowOffsite(func() OffsiteState { return OffsiteState{Failures: map[string]uint64{"log": 0}} })
-	m.ShowBackups(func() BackupState { return BackupState{} })
 	m.ShowBudget(budget.New(budget.Options{}))
 	m.ShowCertificates(func() []Certificate { return []Certificate{{}} })
 	m.ShowRefusedConnections(func() map[string]uint64 { return map[string]uint64{"": 0} })
@@ -102,7 +99,6 @@ func useEverything() *Metrics {
 		show("", false, 0)
 		return time.Time{}
 	})
-	m.ShowV3(func() V3State { return V3State{} })
 	m.Route(keysRoute)("GET", 200, 0)
 	m.Route(keysRoute)("GET", 404, 0)
 	_, ended := m.Method("/etcdserverpb.Cluster/MemberPromote", "unary")

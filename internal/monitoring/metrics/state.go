@@ -42,6 +42,18 @@ type State struct {
 	Quarantined bool      // this member serves no keys, because its data differs
 	Differing   int       // members with the alarm CORRUPT
 	Agreed      time.Time // when this member last found its data equal to a majority's
+
+	Leases  int64 // of the v3 API
+	Alarms  int   // kinds of v3 alarms that wait to be disarmed
+	NoSpace bool  // v3 writes are refused, for the quota or for the disk
+	Shares  int   // directories that belong to both APIs
+
+	BackupEvery, OffsiteEvery     time.Duration // 0 without scheduled backups, or without --backup-url
+	BackupSuccess, OffsiteSuccess time.Time
+	BackupFailures                uint64
+	OffsiteFailures               map[string]uint64 // by step
+
+	HistoryDropped, AuditLogDropped uint64 // records that the history and --audit-log have lost
 }
 
 // Peer is another member.
@@ -113,6 +125,33 @@ var (
 			"is 0 before the first sample.", "peer")
 	peerAppends = describe("pando_peer_appends_total", "Raft append messages sent to the peer, by result.", "peer", "result")
 	build       = describe("pando_build_info", "Always 1. The labels give the versions of Pando and Go.", "version", "go")
+
+	v3Leases  = describe("pando_v3_leases", "Number of v3 leases.")
+	v3NoSpace = describe("pando_v3_no_space",
+		"1 while v3 writes are refused because the quota, the memory for keys or the disk is full, else 0.")
+	v3Alarms = describe("pando_v3_raised_alarms",
+		"Number of alarm types (NOSPACE and CORRUPT) that are active, from 0 to 2. Only alarms that a client "+
+			"or etcd has raised are counted, not those that Pando raises itself.")
+	shares = describe("pando_shares",
+		"Number of v2 directories that are shared with the v3 API, so that both APIs see the same keys.")
+
+	offsiteSuccess = describe("pando_offsite_last_success_timestamp_seconds",
+		"Time when the backup at --backup-url was last confirmed to contain all committed writes. Only the "+
+			"leader updates this value. It is 0 if this member has never done so.")
+	offsiteInterval = describe("pando_offsite_interval_seconds",
+		"Time between two uploads to --backup-url, or 0 if that flag is not set.")
+	offsiteFailures = describe("pando_offsite_failures_total",
+		"Failures of the continuous backup to --backup-url, by the step that failed.", "step")
+
+	backupSuccess = describe("pando_backup_last_success_timestamp_seconds",
+		"Time of the last scheduled backup that succeeded, or 0 if none has. If the data is unchanged, "+
+			"verifying the previous backup file counts as a success.")
+	backupInterval = describe("pando_backup_interval_seconds",
+		"Time between scheduled backups, or 0 if they are turned off.")
+	backupFailures = describe("pando_backup_failures_total", "Scheduled backups that failed.")
+
+	auditDropped = describe("pando_audit_dropped_records_total",
+		"Audit records that were lost because their destination was full or too slow.", "destination")
 )
 
 func (m *Metrics) collectState(to samples, now State, version string) {
@@ -127,7 +166,7 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 	to.gauge(diskFull, number(now.DiskFull))
 	to.gauge(quarantined, number(now.Quarantined))
 	to.gauge(differing, float64(now.Differing))
-	to.gauge(agreed, float64(max(now.Agreed.UnixMilli(), 0))/1000)
+	to.gauge(agreed, timestamp(now.Agreed))
 	to.gauge(oneSite, number(now.DependsOnOneSite))
 	to.gauge(historyEvents, float64(now.HistoryEvents))
 	to.gauge(historyWindow, m.history.window(time.Now()).Seconds())
@@ -140,6 +179,20 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 	to.counter(quotaRefused, now.QuotaRefused)
 	to.gauge(ownClock, now.ClockAhead.Seconds())
 	to.gauge(build, 1, version, runtime.Version())
+	to.gauge(v3Leases, float64(now.Leases))
+	to.gauge(v3NoSpace, number(now.NoSpace))
+	to.gauge(v3Alarms, float64(now.Alarms))
+	to.gauge(shares, float64(now.Shares))
+	to.gauge(backupSuccess, timestamp(now.BackupSuccess))
+	to.gauge(backupInterval, now.BackupEvery.Seconds())
+	to.counter(backupFailures, now.BackupFailures)
+	to.gauge(offsiteSuccess, timestamp(now.OffsiteSuccess))
+	to.gauge(offsiteInterval, now.OffsiteEvery.Seconds())
+	for step, count := range now.OffsiteFailures {
+		to.counter(offsiteFailures, count, step)
+	}
+	to.counter(auditDropped, now.HistoryDropped, "history")
+	to.counter(auditDropped, now.AuditLogDropped, "audit-log")
 	collectEtcd3(to, now)
 	to.counter(watchRequests, now.Watches)
 	for action, n := range now.Operations {
@@ -163,6 +216,9 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 		to.counter(peerAppends, p.Appends.Fail, id, "failure")
 	}
 }
+
+// timestamp returns the seconds since 1970, and 0 for the zero time.
+func timestamp(t time.Time) float64 { return float64(max(t.UnixMilli(), 0)) / 1000 }
 
 func number(is bool) float64 {
 	if is {
