@@ -213,20 +213,6 @@ func (t *Transport) isStranger(id uint64) bool {
 func (t *Transport) RemovePeer(id uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.remove(id)
-}
-
-// RemoveAll removes every peer.
-func (t *Transport) RemoveAll() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for id := range t.peers {
-		t.remove(id)
-	}
-}
-
-// remove wants the lock held.
-func (t *Transport) remove(id uint64) {
 	p := t.peers[id]
 	if t.stopped || p == nil {
 		return

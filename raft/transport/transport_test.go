@@ -105,7 +105,7 @@ func TestThreeMembers(t *testing.T) {
 		t.Error("a removed peer is active")
 	}
 	nodes[0].delivers(nodes[2])
-	nodes[0].RemoveAll() // and with them what they had to report
+	nodes[0].RemovePeer(3) // and with it what it had to report
 	drain(nodes[0].h.unreachable)
 	nodes[0].Send([]*raftpb.Message{heartbeat(1, 3, 1)})
 	if id := receive(t, "a report", nodes[0].h.unreachable); id != 3 {
@@ -228,7 +228,7 @@ func TestStopLeavesNothing(t *testing.T) {
 	if err := a.AddPeer(4, []string{"http://127.0.0.1:1"}); err != nil {
 		t.Errorf("AddPeer after Stop: %v", err)
 	}
-	a.RemoveAll()
+	a.RemovePeer(2)
 	a.SetKind(2, Etcd)
 	check()
 }
