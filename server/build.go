@@ -269,7 +269,7 @@ func (p *parts) fitEvents() {
 // connect starts the transport.
 func (p *parts) connect() error {
 	p.core = core{p.member, membership.NewChanges(p.member, p.peers, p.etcds)}
-	p.gate = v3gate.New(p.life, p.member, p.links, p.peers)
+	p.gate = v3gate.New(p.life, p.member, p.peers)
 	p.rollCall = rollcall.New(p.begin, p.core, p.links, p.peerClient(p.cfg), p.log)
 	p.earlier = rollcall.NewEarlierClusterWatch(p.begin, p.core, p.links.Strangers(), p.peerClient(p.cfg), p.log)
 	if !p.begin.Isolated() {

@@ -12,7 +12,7 @@ import (
 )
 
 func gateOf(t *testing.T, m *inprocess.Member) *v3gate.Gate {
-	return v3gate.New(t.Context(), m.Member, m.Peers, m.Peers)
+	return v3gate.New(t.Context(), m.Member, m.Peers)
 }
 
 func TestOnlyAWriteOpensV3(t *testing.T) {

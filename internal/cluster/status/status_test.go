@@ -23,7 +23,7 @@ func reporterOf(t *testing.T, m *inprocess.Member) *Reporter {
 	t.Cleanup(checker.Close)
 	return New(Sources{
 		Member: m.Member, Links: peerconn.New(m.Member, nil), Peers: m.Peers, Checker: checker,
-		Gate: v3gate.New(t.Context(), m.Member, m.Peers, m.Peers), Guard: access.New(access.Options{Member: m}),
+		Gate: v3gate.New(t.Context(), m.Member, m.Peers), Guard: access.New(access.Options{Member: m}),
 		Ports: plainPorts{}, Budget: budget.New(budget.Options{}), Files: func() (_, _ bool) { return false, false },
 		EarlierCluster: func() string { return "" },
 	})

@@ -39,12 +39,6 @@ func (n *Network) Ask(ctx context.Context, to uint64, path string, _ peer.Reuse,
 	return status, answer, nil
 }
 
-// Active reports whether a member runs.
-func (n *Network) Active(id uint64) bool {
-	_, runs := n.all.Load(id)
-	return runs
-}
-
 // outbox has a member's raft messages. It is never closed.
 type outbox chan *raftpb.Message
 
