@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"pando/internal/host/datadir"
+	"pando/internal/host/durable"
 	"pando/internal/host/fsys"
 	"pando/raft/wal"
 	"pando/snapshot"
@@ -164,7 +165,7 @@ func (s *etcd3) build(cfg Config, from, to layout) error {
 		if file == s.database {
 			name = datadir.Database
 		}
-		if err := copyFile(cfg.FS, file, filepath.Join(to.snap, name)); err != nil {
+		if err := durable.Copy(cfg.FS, file, filepath.Join(to.snap, name)); err != nil {
 			return err
 		}
 	}
@@ -221,3 +222,23 @@ func (s *etcd3) writeLog(w *wal.WAL) error {
 
 // copyBatch is how many bytes of entries are written at a time.
 const copyBatch = 1 << 20
+
+// spare is the room for the first files of the new log, in bytes.
+const spare = 16 << 20
+
+// checkRoom refuses a takeover for which the disk has no room, before it has filled that.
+func (s *etcd3) checkRoom(cfg Config, l layout) error {
+	need := int64(spare)
+	for _, file := range s.files(l) {
+		info, err := cfg.FS.Stat(file)
+		if err != nil {
+			return err
+		}
+		need += info.Size()
+	}
+	free, err := fsys.Free(cfg.DataDir)
+	if err == nil && free < need {
+		err = fmt.Errorf("%w: its copy needs %d MB, and %d MB are free. Make room, or move the data directory to a larger disk", ErrDataDir, need>>20, free>>20)
+	}
+	return err
+}

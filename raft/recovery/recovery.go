@@ -27,7 +27,7 @@
 //	force.go     --force-new-cluster
 //	etcdctl.go   copies by etcdctl, whose database is ahead of their log
 //	copy.go      reading and copying a directory that a server may be using; livedatabase.go copies
-//	             its database, copyfile.go other files
+//	             its database
 //	stopped.go   reading all that a stopped member has, for a restore
 //	takeover.go  a directory of etcd 3.x is replaced by one of our own, and kept; etcd3.go reads it,
 //	             and database.go finds the keys of its v3 API

@@ -4,6 +4,7 @@ package durable
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -45,6 +46,19 @@ func Create(disk fsys.FS, name string, mode fs.FileMode, write func(fsys.File) e
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
+}
+
+// Copy is Create with the content of another file. Only its owner can read the copy.
+func Copy(disk fsys.FS, from, to string) error {
+	in, err := disk.OpenFile(from, os.O_RDONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return Create(disk, to, 0o600, func(out fsys.File) error {
+		_, err := io.Copy(out, in)
+		return err
+	})
 }
 
 // Rename moves a file or a directory. Its new name is durable when Rename returns nil.

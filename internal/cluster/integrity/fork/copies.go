@@ -1,10 +1,8 @@
 package fork
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -104,7 +102,7 @@ func (c *copies) write() error {
 		return err
 	}
 	for _, name := range segments {
-		if err := c.copyFile(name, filepath.Join(walDir, filepath.Base(name))); err != nil {
+		if err := durable.Copy(c.disk, name, filepath.Join(walDir, filepath.Base(name))); err != nil {
 			return err
 		}
 	}
@@ -120,7 +118,7 @@ func (c *copies) keepSnapshot(dir string) (uint64, error) {
 	newest, _ := snapshot.ParseName(names[0])
 	from, to := c.member(datadir.Snap, names[0]), filepath.Join(dir, names[0])
 	if err := c.link(from, to); err != nil { // not every file system has links
-		return newest.Index, c.copyFile(from, to)
+		return newest.Index, durable.Copy(c.disk, from, to)
 	}
 	return newest.Index, nil
 }
@@ -138,7 +136,10 @@ func (c *copies) keepDatabase(dir string) error {
 		return err
 	}
 	defer image.Close()
-	return c.create(to, image)
+	return durable.Create(c.disk, to, 0o600, func(f fsys.File) error {
+		_, err := image.WriteTo(f)
+		return err
+	})
 }
 
 func databaseIn(dataDir string) string {
@@ -157,23 +158,6 @@ func (c *copies) segmentsFrom(index uint64) (files []string, err error) {
 		}
 	}
 	return files, err
-}
-
-func (c *copies) copyFile(from, to string) error {
-	in, err := c.disk.OpenFile(from, os.O_RDONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	return c.create(to, bufio.NewReaderSize(in, 1<<20))
-}
-
-// create writes a file, which is durable but for its name when it returns nil.
-func (c *copies) create(name string, content io.WriterTo) error {
-	return durable.Create(c.disk, name, 0o600, func(f fsys.File) error {
-		_, err := content.WriteTo(f)
-		return err
-	})
 }
 
 // crowded reports whether the disk lacks room for writes and for one more snapshot of both halves of
