@@ -126,10 +126,7 @@ func (p *parts) announceStart(ctx context.Context) {
 		return time.Now().Before(giveUp) || p.connecting.Load() || (led && !full)
 	}
 	for !wait.Closed(m.Opened()) && hopeful() {
-		select {
-		case <-m.Opened():
-		case <-time.After(p.cfg.Heartbeat):
-		case <-ctx.Done():
+		if !wait.SleepUnless(ctx, p.cfg.Heartbeat, m.Opened()) {
 			return
 		}
 	}

@@ -12,6 +12,16 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil && For(ctx, time.After(d))
 }
 
+// SleepUnless is Sleep that also ends when it receives from signal, or signal is closed.
+func SleepUnless(ctx context.Context, d time.Duration, signal <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-signal:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
 // Beat waits for the next multiple of a period, so that the chores of an idle process share one
 // wake-up. It returns false if ctx ends first.
 func Beat(ctx context.Context, period time.Duration) bool {

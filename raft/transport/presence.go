@@ -150,10 +150,7 @@ func (t *Transport) watch(ctx context.Context, id uint64, urls []string, knock <
 			t.log.Debug("no connection to a peer", zap.String("peer", hex(id)), zap.Error(err))
 			pause = min(2*pause, t.longestPause(id))
 		}
-		select {
-		case <-time.After(pause):
-		case <-knock:
-		case <-ctx.Done():
+		if !wait.SleepUnless(ctx, pause, knock) {
 			return
 		}
 	}

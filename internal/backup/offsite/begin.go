@@ -60,7 +60,7 @@ func (l *leader) beginChains(ctx context.Context) {
 				"Allow deleting in the bucket, or add keep=0 to the URL", zap.Error(err))
 		}
 		wait.Sleep(ctx, rest) // bases leave the disk alone at least half of the time
-		sleep(ctx, time.Until(due), l.chainDue)
+		wait.SleepUnless(ctx, time.Until(due), l.chainDue)
 	}
 }
 

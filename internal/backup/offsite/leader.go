@@ -81,7 +81,7 @@ func (w *Writer) lead(ctx context.Context, term uint64) {
 	loops.Go(func() { l.uploadLogs(inTerm) })
 	for {
 		_, changed := w.o.Member.WatchLeader()
-		if w.o.Member.LeadsIn() != term || !sleep(ctx, wait.UntilBeat(time.Second), changed) {
+		if w.o.Member.LeadsIn() != term || !wait.SleepUnless(ctx, wait.UntilBeat(time.Second), changed) {
 			break
 		}
 	}

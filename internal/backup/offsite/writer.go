@@ -151,16 +151,6 @@ func (w *Writer) follow(ctx context.Context) {
 			due = time.Now().Add(w.o.Bucket.every)
 		}
 		w.points.forget(math.MaxUint64)
-		sleep(ctx, wait.UntilBeat(time.Second), changed)
+		wait.SleepUnless(ctx, wait.UntilBeat(time.Second), changed)
 	}
-}
-
-// sleep waits for a time or a signal. It returns false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration, signal <-chan struct{}) bool {
-	select {
-	case <-time.After(d):
-	case <-signal:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

@@ -103,11 +103,7 @@ func (c *Clock) runUnder(ctx context.Context, leader uint64) {
 				zap.Duration("ahead by", c.Ahead().Round(time.Millisecond)))
 		}
 		failing, warned = 0, c.Differs()
-		select {
-		case <-time.After(wait.UntilBeat(interval)):
-		case <-c.wake:
-		case <-ctx.Done():
-		}
+		wait.SleepUnless(ctx, wait.UntilBeat(interval), c.wake)
 	}
 }
 
