@@ -80,7 +80,7 @@ func (s *Source) advise(err error) advice {
 		return advisef("it does not speak TLS: compare http and https in the peer URLs of both")
 	}
 	known := said
-	if isAlert(err) {
+	if IsAlert(err) {
 		known = alerts
 	}
 	for _, k := range known {
@@ -101,7 +101,7 @@ func isAboutTrust(err error) bool {
 		return false
 	}
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
-	return unknown || strings.Contains(err.Error(), "didn't provide a certificate") || isAlert(err) && strings.Contains(err.Error(), "certificate")
+	return unknown || strings.Contains(err.Error(), "didn't provide a certificate") || IsAlert(err) && strings.Contains(err.Error(), "certificate")
 }
 
 // adviseCertificate is advise for a certificate that package x509 refuses. sent are it and the others that came along.
@@ -181,8 +181,8 @@ func (s *Source) trust() trust {
 	return t
 }
 
-// isAlert reports whether the other side has said what it has against us.
-func isAlert(err error) bool {
+// IsAlert reports whether the other side has said what it has against us.
+func IsAlert(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "remote error"
 }

@@ -87,7 +87,7 @@ type dialled struct {
 // Read logs what the other side has against us.
 func (d *dialled) Read(p []byte) (int, error) {
 	n, err := d.Conn.Read(p)
-	if err != nil && isAlert(err) {
+	if err != nil && IsAlert(err) {
 		d.s.logFailure("a member refuses the TLS connection", d.address, d.address, err)
 	}
 	return n, err

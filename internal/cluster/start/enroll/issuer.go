@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -15,6 +14,7 @@ import (
 
 	"pando/internal/network/endpoint"
 	"pando/internal/network/peer"
+	"pando/internal/network/tlsconfig"
 )
 
 // Issuer sends the requests of `pando cert` and `pando token` to a cluster. An error that is a
@@ -96,7 +96,7 @@ func (r remote) call(ctx context.Context, method, path string, request, answer a
 			return explainMissingRoute(refusal)
 		}
 		switch {
-		case isTLSAlert(err):
+		case tlsconfig.IsAlert(err): // with TLS 1.3, a client learns of it only after it has written its request
 			err = errors.New("the member refuses the certificate in --cert-file, or the lack of one, and its log says why")
 		case err == nil, sent.Load() && method != http.MethodGet:
 			return err
@@ -104,13 +104,6 @@ func (r remote) call(ctx context.Context, method, path string, request, answer a
 		failures += fmt.Sprintf("\n  %s: %v", base, err)
 	}
 	return &peer.Refusal{Message: failures}
-}
-
-// isTLSAlert reports whether a server has refused the handshake. With TLS 1.3, a client learns that
-// only after it has written its request.
-func isTLSAlert(err error) bool {
-	failed, ok := errors.AsType[*net.OpError](err)
-	return ok && failed.Op == "remote error"
 }
 
 func explainMissingRoute(refusal *peer.Refusal) error {
