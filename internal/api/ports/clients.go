@@ -209,7 +209,7 @@ func (p *Ports) ServeProxy(to *proxy.Proxy, b *budget.Budget) {
 	}
 	limits := ClientLimits(cfg)
 	limits.Streams = cfg.Limits.RPCStreams // as for a member
-	server := httpapi.NewHTTPServer(httpapi.WithHosts(cfg.Hosts, h), p.log, limits)
+	server := httpapi.NewHTTPServer(access.OnlyHosts(cfg.Hosts, h, func(*http.Request) {}), p.log, limits)
 	to.Attach(server)
 	openAccounts(server, b)
 	p.serve(&p.clients, "client", server, clientProtocols...)

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// OnlyHosts applies --host-whitelist to the requests without TLS. It calls refused before it sends 421.
+// OnlyHosts applies --host-whitelist, as etcd 3.4 does: a web page whose own name leads to this server
+// (DNS rebinding) gets 421, after a call of refused. Over TLS the certificate does that already.
 func OnlyHosts(hosts []string, h http.Handler, refused func(*http.Request)) http.Handler {
 	if len(hosts) == 0 || slices.Contains(hosts, "*") {
 		return h
