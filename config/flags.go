@@ -145,7 +145,8 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 			"kept if they exceed --event-history-bytes.")
 	s.BoolVar(&f.cfg.QuietWatches, "quiet-watches", false,
 		"Let a v2 watch from before the event history wait if nothing has happened to its keys since, instead "+
-			"of responding with error 401 as etcd does. A watch with waitTimeout always does so.")
+			"of responding with error 401 as etcd does. A watch with waitTimeout always does so. "+
+			"A program that reads its keys again only after that error can then keep wrong values.")
 	s.Var(&f.ttlGrace, "ttl-grace",
 		"`Milliseconds` after an election or a restart during which no key expires, so that clients can "+
 			"refresh their TTLs. Default: the election timeout.")

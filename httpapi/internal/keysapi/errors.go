@@ -19,8 +19,8 @@ func (h *Handler) hintCleared(r *http.Request) string {
 	if h.QuietWatches || r.URL.Query().Has("waitTimeout") {
 		return " (its keys may have changed, so the client has to read them again; --event-history keeps more events)"
 	}
-	return " (all keys share the event history: --quiet-watches lets a watch wait if its own keys " +
-		"have not changed, and --event-history keeps more events)"
+	return " (all keys share the event history: --event-history keeps more events, and --quiet-watches " +
+		"can help, at a price: see docs/reference/api.md#watches-that-end-and-quiet-keys)"
 }
 
 // Fail sends an error in the form of the keys API, for a request that another package serves.
