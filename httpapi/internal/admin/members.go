@@ -172,7 +172,7 @@ func memberIDOf(r *http.Request) (uint64, error) {
 	text := chi.URLParam(r, "*")
 	id, err := strconv.ParseUint(text, 16, 64)
 	if err != nil {
-		return 0, wire.NoSuchMember(text)
+		return 0, &wire.Failure{Status: http.StatusNotFound, Cause: "No such member: " + text}
 	}
 	return id, nil
 }
@@ -189,7 +189,7 @@ func peerURLsOf(w http.ResponseWriter, r *http.Request) ([]string, error) {
 		if err == parse.ErrTooLong {
 			status = http.StatusRequestEntityTooLarge
 		}
-		return nil, &wire.MemberError{Status: status, Message: err.Error()}
+		return nil, &wire.Failure{Status: status, Cause: err.Error()}
 	}
 	var body struct {
 		PeerURLs []string `json:"peerURLs"`
@@ -198,11 +198,11 @@ func peerURLsOf(w http.ResponseWriter, r *http.Request) ([]string, error) {
 		if mediaType(r) != "application/json" {
 			return nil, badContentType(r)
 		}
-		return nil, &wire.MemberError{Status: http.StatusBadRequest, Message: err.Error()}
+		return nil, &wire.Failure{Status: http.StatusBadRequest, Cause: err.Error()}
 	}
 	all, err := urls.Place{}.ParseList(body.PeerURLs)
 	if err != nil {
-		return nil, &wire.MemberError{Status: http.StatusBadRequest, Message: err.Error()}
+		return nil, &wire.Failure{Status: http.StatusBadRequest, Cause: err.Error()}
 	}
 	return all, nil
 }
@@ -228,6 +228,6 @@ func mediaType(r *http.Request) string {
 	return strings.ToLower(given)
 }
 
-func badContentType(r *http.Request) *wire.MemberError {
-	return &wire.MemberError{Status: http.StatusUnsupportedMediaType, Message: "Bad Content-Type " + r.Header.Get("Content-Type") + ", accept application/json"}
+func badContentType(r *http.Request) error {
+	return &wire.Failure{Status: http.StatusUnsupportedMediaType, Cause: "Bad Content-Type " + r.Header.Get("Content-Type") + ", accept application/json"}
 }

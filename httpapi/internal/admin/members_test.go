@@ -127,8 +127,8 @@ func TestRefusedMemberChanges(t *testing.T) {
 		status int
 		answer string
 	}{
-		{&wire.MemberError{Status: http.StatusConflict, Message: "etcdserver: peerURL exists"}, 409, `{"message":"etcdserver: peerURL exists"}`},
-		{fmt.Errorf("wrapped: %w", wire.NoSuchMember("c1")), 404, `{"message":"No such member: c1"}`},
+		{&wire.Failure{Status: http.StatusConflict, Cause: "etcdserver: peerURL exists"}, 409, `{"message":"etcdserver: peerURL exists"}`},
+		{fmt.Errorf("wrapped: %w", &wire.Failure{Status: http.StatusNotFound, Cause: "No such member: c1"}), 404, `{"message":"No such member: c1"}`},
 		{context.DeadlineExceeded, 500, `{"message":"Internal Server Error"}`},
 		{errors.New("what only the log is told"), 500, `{"message":"Internal Server Error"}`},
 	} {

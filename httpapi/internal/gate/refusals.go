@@ -36,7 +36,6 @@ func (g *Gate) OrMessage(serve func(w http.ResponseWriter, r *http.Request) erro
 // FailMessage answers a failed request outside the keys API. Errors that the client did not
 // cause go to the log, and the client gets no details, as from etcd.
 func (g *Gate) FailMessage(w http.ResponseWriter, r *http.Request, err error) {
-	var change *wire.MemberError
 	var record *auth.Error
 	var refused *peer.Refusal
 	failure := wire.FailureOf(err)
@@ -45,8 +44,6 @@ func (g *Gate) FailMessage(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, ErrNotServed):
 		g.NotServed(w, r)
 		return
-	case errors.As(err, &change):
-		status, message = change.Status, change.Message
 	case errors.As(err, &refused): // by a feature that serves a route itself
 		status, message = refused.Status, refused.Message
 	case errors.As(err, &record):

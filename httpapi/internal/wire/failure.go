@@ -19,26 +19,14 @@ const (
 )
 
 // Failure is v2's error 300: a timeout or a refusal that the store had no part in. The etcd index of
-// the response is 0 (docs/dev/spec/keys.md, section 11).
+// the response is 0 (docs/dev/spec/keys.md, section 11). Outside the keys API, the response has only
+// the status and the cause, and the status may also be a 4xx.
 type Failure struct {
 	Status int    // 500 if the outcome is not known, 503 if nothing was proposed
 	Cause  string // is shown to the client
 }
 
 func (f *Failure) Error() string { return f.Cause }
-
-// MemberError is a refused change of the membership.
-type MemberError struct {
-	Status  int
-	Message string
-}
-
-func (e *MemberError) Error() string { return e.Message }
-
-// NoSuchMember returns the error for an unknown member ID.
-func NoSuchMember(id string) *MemberError {
-	return &MemberError{http.StatusNotFound, "No such member: " + id}
-}
 
 // FailureOf returns the Failure that err is or stands for, and nil if there is none.
 func FailureOf(err error) *Failure {
