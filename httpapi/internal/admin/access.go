@@ -21,25 +21,17 @@ import (
 type Access struct {
 	Policy *policy.Service
 	// Reach and Mappings are those of the keys API. Mappings is nil unless /v2/self is served.
-	Reach     policy.ReachFunc
-	Mappings  func(*store.View) []policy.Mapping
-	Gate      *gate.Gate
-	ClusterID uint64
+	Reach    policy.ReachFunc
+	Mappings func(*store.View) []policy.Mapping
+	Gate     *gate.Gate
 }
 
-// Serve answers a GET with a view of the rules, and imports the body of a PUT.
-func (a *Access) Serve(w http.ResponseWriter, r *http.Request) error {
-	setClusterID(w, a.ClusterID)
-	w.Header().Set("Cache-Control", "no-store")
-	answer := a.show
+// Answer returns a view of the rules for a GET, and imports the body of a PUT.
+func (a *Access) Answer(w http.ResponseWriter, r *http.Request) (any, error) {
 	if r.Method == http.MethodPut {
-		answer = a.importFile
+		return a.importFile(w, r)
 	}
-	body, err := answer(w, r)
-	if err == nil {
-		wire.WriteJSON(w, http.StatusOK, body)
-	}
-	return err
+	return a.show(w, r)
 }
 
 func (a *Access) show(w http.ResponseWriter, r *http.Request) (body any, err error) {

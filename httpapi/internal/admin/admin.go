@@ -53,6 +53,19 @@ func setClusterID(w http.ResponseWriter, id uint64) {
 	w.Header()["X-Etcd-Cluster-Id"] = []string{wire.HexID(id)}
 }
 
+// Uncached returns a handler that sends the result of answer as JSON, which no cache may keep.
+func Uncached(g *gate.Gate, clusterID uint64, answer func(http.ResponseWriter, *http.Request) (any, error)) http.HandlerFunc {
+	return g.OrMessage(func(w http.ResponseWriter, r *http.Request) error {
+		setClusterID(w, clusterID)
+		w.Header().Set("Cache-Control", "no-store")
+		body, err := answer(w, r)
+		if err == nil {
+			wire.WriteJSON(w, http.StatusOK, body)
+		}
+		return err
+	})
+}
+
 // newCollection returns a sub-router whose responses name the cluster.
 func newCollection(clusterID uint64) chi.Router {
 	router := chi.NewRouter()
