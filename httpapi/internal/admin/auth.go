@@ -25,31 +25,27 @@ type Auth struct {
 }
 
 // Users returns the router of /v2/auth/users.
-func (a *Auth) Users() chi.Router {
-	router := newCollection(a.ClusterID)
-	router.Get("/", a.listUsers)
-	router.Route("/{name}", func(user chi.Router) {
-		user.Get("/", a.named(a.getUser))
-		user.Put("/", a.named(a.putUser))
-		user.Delete("/", a.named(a.deleteUser))
-	})
-	return router
-}
+func (a *Auth) Users() chi.Router { return a.records(a.listUsers, a.getUser, a.putUser, a.deleteUser) }
 
 // Roles returns the router of /v2/auth/roles.
-func (a *Auth) Roles() chi.Router {
+func (a *Auth) Roles() chi.Router { return a.records(a.listRoles, a.getRole, a.putRole, a.deleteRole) }
+
+// recordHandler serves the user or the role of a name.
+type recordHandler func(w http.ResponseWriter, r *http.Request, name string) error
+
+func (a *Auth) records(list http.HandlerFunc, get, put, remove recordHandler) chi.Router {
 	router := newCollection(a.ClusterID)
-	router.Get("/", a.listRoles)
-	router.Route("/{name}", func(role chi.Router) {
-		role.Get("/", a.named(a.getRole))
-		role.Put("/", a.named(a.putRole))
-		role.Delete("/", a.named(a.deleteRole))
+	router.Get("/", list)
+	router.Route("/{name}", func(record chi.Router) {
+		record.Get("/", a.named(get))
+		record.Put("/", a.named(put))
+		record.Delete("/", a.named(remove))
 	})
 	return router
 }
 
 // named passes the name in the path to serve. As in etcd, even an empty response has the type JSON.
-func (a *Auth) named(serve func(w http.ResponseWriter, r *http.Request, name string) error) http.HandlerFunc {
+func (a *Auth) named(serve recordHandler) http.HandlerFunc {
 	return a.Gate.OrMessage(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header()["Content-Type"] = wire.TypeJSON
 		return serve(w, r, chi.URLParam(r, "name"))
