@@ -5,7 +5,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/protobuf/proto"
 
 	"pando/store/quota"
 )
@@ -90,12 +89,4 @@ func (p Proposal) End() {
 	if p.asked != nil {
 		p.db.asked.Delete(p.asked.ID)
 	}
-}
-
-// Encode is the inverse of Decode. It also takes names that are not UTF-8.
-func Encode(r *pb.InternalRaftRequest) ([]byte, error) {
-	if data, err := proto.Marshal(r); err == nil {
-		return data, nil
-	}
-	return appendFields(nil, r.ProtoReflect())
 }

@@ -86,7 +86,7 @@ func (p *proposer) entry(ctx context.Context, r *pb.InternalRaftRequest) ([]byte
 	if err := p.alikeInEtcd3(ctx, r); err != nil {
 		return nil, err
 	}
-	data, err := v3db.Encode(r)
+	data, err := v3db.Marshal(r)
 	if len(data) > p.options.RequestBytes {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
