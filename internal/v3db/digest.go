@@ -272,12 +272,7 @@ func (d *Database) HashKeys(revision int64) (KeyHash, error) {
 		return KeyHash{}, mvcc.ErrFutureRev
 	}
 	var finished int64
-	d.withFile(func(b backend.Backend) {
-		tx := b.BatchTx()
-		tx.LockOutsideApply()
-		defer tx.Unlock()
-		finished, _ = mvcc.UnsafeReadFinishedCompact(tx)
-	})
+	d.withFile(func(b backend.Backend) { finished = finishedCompaction(b) })
 	found, latest, err := d.kv.HashStorage().HashByRev(revision)
 	if err == nil && finished < found.CompactRevision {
 		alive, err := d.kv.Range(context.Background(), []byte{0}, []byte{}, mvcc.RangeOptions{Rev: found.Revision, Limit: 1})

@@ -184,9 +184,7 @@ func (t *mvccTx) UnsafeDelete(bucket backend.Bucket, key []byte) {
 
 // recreated finds the keys that a revision deletes and that exist after it. It returns their puts.
 func recreated(tx backend.UnsafeReader, revision int64) map[mvcc.Revision]bool {
-	from := mvcc.RevToBytes(mvcc.Revision{Main: revision}, mvcc.NewRevBytes())
-	to := mvcc.RevToBytes(mvcc.Revision{Main: revision + 1}, mvcc.NewRevBytes())
-	changes, values := tx.UnsafeRange(schema.Key, from, to, 0)
+	changes, values, _ := firstRevisions(tx, revision, revision)
 	puts := map[mvcc.Revision]bool{}
 	deleted := map[string]mvcc.Revision{} // with the last change of each
 	for i, change := range changes {

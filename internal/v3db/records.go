@@ -57,11 +57,7 @@ func (l *recordLog) find(index uint64) []byte {
 	tx := l.file.backend().ReadTx()
 	tx.RLock()
 	defer tx.RUnlock() // the record is a part of the mapped file
-	_, found := tx.UnsafeRange(records{}, recordKey(index), nil, 0)
-	if len(found) == 0 {
-		return nil
-	}
-	return slices.Clone(found[0])
+	return slices.Clone(valueIn(tx, records{}, recordKey(index)))
 }
 
 // replay repeats on the v2 side an entry whose effect the database has already.
