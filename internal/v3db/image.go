@@ -23,7 +23,11 @@ import (
 func (f *liveFile) Pages() *Image {
 	f.images.Add(1)
 	file := f.current.Load()
-	i := &Image{Snapshot: file.Snapshot(), file: f}
+	i := &Image{Snapshot: file.Snapshot()}
+	i.close = sync.OnceValue(func() error {
+		defer f.images.Add(-1)
+		return i.Snapshot.Close()
+	})
 	i.Verify = sync.OnceValue(func() error {
 		if err := f.Damage(); err != nil || f.unchecked {
 			return err
@@ -40,9 +44,7 @@ type Image struct {
 	// Verify returns an error if the image is damaged. Its first call reads all of it.
 	Verify func() error
 
-	file   *liveFile
-	closed sync.Once
-	err    error
+	close func() error
 }
 
 // WriteTo implements backend.Snapshot. It writes nothing of a damaged image, so no backup and no
@@ -55,13 +57,7 @@ func (i *Image) WriteTo(w io.Writer) (int64, error) {
 }
 
 // Close implements backend.Snapshot. It may be called again.
-func (i *Image) Close() error {
-	i.closed.Do(func() {
-		i.err = i.Snapshot.Close()
-		i.file.images.Add(-1)
-	})
-	return i.err
-}
+func (i *Image) Close() error { return i.close() }
 
 // Defragmentation looks imageLooks times whether the images are closed.
 const (
