@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -62,7 +63,7 @@ type core struct {
 	life    context.Context // of what the member does by itself; ends when a stop begins
 	wg      sync.WaitGroup  // Close waits for it
 
-	rechecks rechecks
+	recheckDue atomic.Pointer[chan struct{}] // RecheckWatches replaces the channel, and closes the old one
 }
 
 // warnSeldom logs a warning that clients can cause at any rate.

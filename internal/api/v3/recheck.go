@@ -1,36 +1,14 @@
 package v3
 
-import (
-	"sync"
+import pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-)
-
-// rechecks tells all streams when to check the rights of their watches. The zero value is ready.
-type rechecks struct {
-	mu  sync.Mutex
-	due chan struct{} // RecheckWatches closes it; nil until a stream asks
-}
-
-// next returns a channel that is closed when the next check is due.
-func (r *rechecks) next() <-chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.due == nil {
-		r.due = make(chan struct{})
-	}
-	return r.due
-}
+// nextRecheck returns a channel that is closed when all streams have to check the rights of their watches.
+func (c *core) nextRecheck() <-chan struct{} { return *c.recheckDue.Load() }
 
 // RecheckWatches ends the watches whose users have lost their rights. It does not wait for that.
 func (s *Server) RecheckWatches() {
-	r := &s.rechecks
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.due != nil {
-		close(r.due)
-		r.due = nil
-	}
+	due := s.recheckDue.Swap(new(make(chan struct{})))
+	close(*due)
 }
 
 // recheck cancels the stream's watches that the present rules refuse.

@@ -50,6 +50,7 @@ type Server struct {
 func NewServer(m Member, d *v3db.Database, o Options) *Server {
 	life, cancel := context.WithCancel(context.WithValue(context.Background(), ownKey{}, true))
 	c := &core{member: m, db: d, reader: v3db.NewReader(d), options: o, log: o.Logger, life: life}
+	c.recheckDue.Store(new(make(chan struct{})))
 	who, leaders := &callers{core: c, secret: rand.Text()}, leaderless.New(m.WatchLeader, o.Leaderless)
 	writes := &proposer{c, who, v3db.NewPreflight(d, m)}
 	s := &Server{

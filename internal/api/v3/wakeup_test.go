@@ -86,6 +86,7 @@ func (w *interruptedWatch) run(t *testing.T, d *v3db.Database, o Options) {
 	ctx, leave := context.WithCancel(t.Context())
 	o.Budget = budget.New(budget.Options{Data: d.Size, Logger: o.Logger})
 	c := &core{member: w, db: d, options: o, log: o.Logger}
+	c.recheckDue.Store(new(make(chan struct{})))
 	who := &callers{core: c}
 	w.server = &watchServer{service: service{core: c, callers: who, authorizer: &authorizer{c, who, nil}}}
 	rpc := grpcserver.New(grpcserver.Options{

@@ -114,7 +114,7 @@ func (w *watches) receive() error {
 func (w *watches) serve(broken <-chan error) error {
 	progress := time.NewTicker(w.s.options.ProgressInterval)
 	defer progress.Stop()
-	opened, recheck := w.s.db.Opened(), w.s.rechecks.next()
+	opened, recheck := w.s.db.Opened(), w.s.nextRecheck()
 	for {
 		var err error
 		fresh, kept := w.feed.next()
@@ -137,7 +137,7 @@ func (w *watches) serve(broken <-chan error) error {
 		case <-w.feed.historyDue():
 			err = w.catchUp()
 		case <-recheck:
-			recheck = w.s.rechecks.next()
+			recheck = w.s.nextRecheck()
 			err = w.recheck()
 		case <-w.feed.withheld.Ready():
 			w.feed.noteWithheld()

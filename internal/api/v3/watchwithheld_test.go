@@ -64,6 +64,7 @@ func newWatchedKeys(t *testing.T, random *rand.Rand) *watchedKeys {
 	must.Succeed(t, d.Begin(0, 4, false))
 	must.Succeed(t, d.Open(5, 1))
 	c := &core{member: openMember{}, db: d, reader: v3db.NewReader(d), options: o, log: o.Logger}
+	c.recheckDue.Store(new(make(chan struct{})))
 	who := &callers{core: c}
 	rpc := grpcserver.New(grpcserver.Options{
 		Budget: o.Budget, MessageBytes: o.messageBytes(), Codec: encoding.GetCodecV2("proto"),
