@@ -89,7 +89,8 @@ type Server struct {
 	mu           sync.Mutex
 	listeners    []net.Listener
 	conns        map[*conn]struct{}
-	stopped      chan struct{} // closed by Shutdown at its end
+	life         context.Context // ends when Shutdown returns
+	endLife      context.CancelFunc
 	noConns      chan struct{} // closed when Shutdown has begun and the last connection is gone
 	// wg counts the server's goroutines and its connections. The connections count because any
 	// goroutine may call wake, which owns the connection for a moment.
@@ -102,8 +103,9 @@ func New(h http.Handler, o Options) *Server {
 	s := &Server{
 		handler: h, options: o, parkAfter: parkAfter,
 		netHTTP: NewInbox(),
-		conns:   map[*conn]struct{}{}, stopped: make(chan struct{}), noConns: make(chan struct{}),
+		conns:   map[*conn]struct{}{}, noConns: make(chan struct{}),
 	}
+	s.life, s.endLife = context.WithCancel(context.Background())
 	s.instant, _ = h.(httpconn.InstantHandler)
 	s.longBodies = make(chan struct{}, min(host.ProcessMemoryLimit().Bodies()/(8*maxBody), math.MaxInt32)) // with copies and answer
 	if s.options.Held == nil {
@@ -246,22 +248,15 @@ func (s *Server) Shutdown(ctx context.Context) {
 	if s.poller != nil {
 		s.poller.close()
 	}
-	close(s.stopped)
+	s.endLife()
 }
 
 // closeIdleConns closes parked connections that have been idle for IdleTimeout. It looks four times
 // in that time.
 func (s *Server) closeIdleConns() {
-	every := time.NewTicker(s.options.IdleTimeout / 4)
-	defer every.Stop()
-	for {
-		select {
-		case now := <-every.C:
-			for _, c := range s.openConns() {
-				c.closeIfIdleSince(now.Add(-s.options.IdleTimeout))
-			}
-		case <-s.stopped:
-			return
+	for now := range wait.Ticks(s.life, s.options.IdleTimeout/4) {
+		for _, c := range s.openConns() {
+			c.closeIfIdleSince(now.Add(-s.options.IdleTimeout))
 		}
 	}
 }

@@ -324,7 +324,7 @@ func TestWaitOutlastsAWaker(t *testing.T) {
 	})
 	stopped := make(chan struct{})
 	go func() { defer close(stopped); g.stop(0) }() // it checks that no connection is left
-	<-g.front.stopped
+	<-g.front.life.Done()
 	timing.Hold(50 * time.Millisecond) // the waker is not scheduled
 	woken.enqueue()
 	<-stopped

@@ -33,12 +33,7 @@ func (p *Proxy) keepInformed() {
 		if len(p.endpoints.available()) == 0 {
 			interval = min(interval, pause)
 		}
-		due, cancel := context.WithTimeout(p.life, interval)
-		if wait.Sleep(due, pause) {
-			wait.For(due, p.hurry)
-		}
-		cancel()
-		if p.life.Err() != nil {
+		if !wait.Sleep(p.life, min(interval, pause)) || !wait.SleepUnless(p.life, interval-pause, p.hurry) {
 			return
 		}
 		p.refresh()

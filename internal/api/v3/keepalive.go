@@ -11,6 +11,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/auth"
 	"go.etcd.io/etcd/server/v3/lease"
+
+	"pando/internal/wait"
 )
 
 // readAhead bounds the requests of one stream that have been read and not answered.
@@ -48,9 +50,7 @@ func (l *leaseServer) LeaseKeepAlive(from pb.Lease_LeaseKeepAliveServer) error {
 		if r == nil {
 			return asStatus(ended)
 		}
-		select {
-		case <-r.done:
-		case <-ctx.Done():
+		if !wait.For(ctx, r.done) {
 			return asStatus(ctx.Err())
 		}
 		if r.err != nil {
@@ -116,12 +116,10 @@ func (s *renewalStream) expect(ctx context.Context, r *renewal) error {
 }
 
 func (r *renewal) enter(ctx context.Context, queue chan<- *renewal) error {
-	select {
-	case queue <- r:
-		return nil
-	case <-ctx.Done():
+	if !wait.Send(ctx, queue, r) {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // mayRenew checks the caller's rights by what this member has applied. It waits for the log only
