@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"pando/raft/protofields"
 	"pando/raft/wal"
-	"pando/snapshot/protofields"
 )
 
 // What a power cut would leave of a member's log. The checker reads votes and entries from the synced

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"pando/snapshot/protofields"
+	"pando/raft/protofields"
 )
 
 // Types of records.

@@ -1,5 +1,5 @@
-// Package protofields walks through protobuf messages that have no generated code: the records of
-// the log and the metadata of snapshots.
+// Package protofields walks through protobuf messages without generated code, such as the records of
+// the log.
 package protofields
 
 import "google.golang.org/protobuf/encoding/protowire"
