@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
-
-	"pando/internal/wait"
 )
 
 const (
@@ -16,15 +14,6 @@ const (
 	maxMessages       = 16        // messages whose bodies are being read
 	stallTimeout      = 30 * time.Second
 )
-
-// slots bounds how much of something goes on at a time.
-type slots chan struct{}
-
-func (s slots) acquire(ctx context.Context) bool {
-	return wait.Send(ctx, s, struct{}{})
-}
-
-func (s slots) release() { <-s }
 
 // body reads a request's body for as long as it makes progress and its context lasts.
 type body struct {

@@ -8,6 +8,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"pando/internal/wait"
 )
 
 var (
@@ -49,13 +51,13 @@ func (t *Transport) post(w http.ResponseWriter, r *http.Request, from uint64) *r
 // readMessage reads a body whole. While there is a body in memory its slot is taken; release gives it back.
 func (t *Transport) readMessage(in *body) (data []byte, release func(), refused *refusal) {
 	buffered := bufio.NewReader(in)
-	limit, release := int64(maxMessage), t.messages.release
+	limit, release := int64(maxMessage), func() { <-t.messages }
 	if beginsAsSnapshot(buffered) {
 		limit, release = maxMemorySnapshot, t.snapshot.release
 		if !t.snapshot.acquire(peekTerm(buffered, 0), in, t.cfg.Election) {
 			return nil, func() {}, errBusy
 		}
-	} else if !t.messages.acquire(in.ctx) {
+	} else if !wait.Send(in.ctx, t.messages, struct{}{}) {
 		return nil, func() {}, errStopping
 	}
 	data, err := io.ReadAll(io.LimitReader(buffered, limit+1))

@@ -40,7 +40,7 @@ type Transport struct {
 	running sync.WaitGroup // whatever must not outlive Stop; joined through enter
 	stop    sync.Once
 
-	messages slots // bodies of POST /raft that are read at a time
+	messages chan struct{} // has a token for each body of POST /raft that is in memory
 	snapshot snapshotSlot
 
 	held       presences
@@ -72,7 +72,7 @@ func New(cfg Config) (*Transport, error) {
 		cfg: cfg, log: cfg.Logger,
 		client:     newClient(cfg),
 		kept:       newKeepingClient(cfg),
-		messages:   make(slots, maxMessages),
+		messages:   make(chan struct{}, maxMessages),
 		peers:      map[uint64]*peer{},
 		remotes:    map[uint64][]string{},
 		lines:      logging.Limiter{PerMinute: 5},
