@@ -62,7 +62,12 @@ func (in *incoming) metadata() *raftpb.SnapshotMetadata {
 //
 // From etcd 3, m has the v2 tree as its data, and r is the bare database.
 func (n *Node) ReceiveSnapshot(ctx context.Context, m *raftpb.Message, r io.Reader) error {
-	r = &interruptible{ctx: ctx, stop: n.stop, r: r}
+	r = wait.Checked(r, func() error {
+		if wait.Closed(n.stop) {
+			return ErrStopped
+		}
+		return ctx.Err()
+	})
 	return n.receiveSnapshot(ctx, m, func() (*snapshot.Received, error) {
 		if len(m.GetSnapshot().GetData()) > 0 {
 			return n.receiveFromEtcd3(m, r)
@@ -194,23 +199,6 @@ func withoutData(m *raftpb.Message) *raftpb.Message {
 		Type: m.Type, To: m.To, From: m.From, Term: m.Term,
 		Snapshot: &raftpb.Snapshot{Metadata: raftpb.EnsureSnapshotMetadata(m.GetSnapshot().GetMetadata())},
 	}
-}
-
-// interruptible is a reader that ends with its context and with the node.
-type interruptible struct {
-	ctx  context.Context
-	stop <-chan struct{}
-	r    io.Reader
-}
-
-func (i *interruptible) Read(b []byte) (int, error) {
-	if wait.Closed(i.stop) {
-		return 0, ErrStopped
-	}
-	if err := i.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return i.r.Read(b)
 }
 
 // stepSnapshot steps a received snapshot once nothing of the old log is being applied. Entries that

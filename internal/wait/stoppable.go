@@ -26,3 +26,19 @@ func (w stoppableWriter) Write(p []byte) (int, error) {
 	}
 	return w.to.Write(p)
 }
+
+// Checked returns a reader that calls check before each Read, and fails with the error of check. With
+// the method Err of a context, long reading ends with that context.
+func Checked(r io.Reader, check func() error) io.Reader { return checkedReader{r, check} }
+
+type checkedReader struct {
+	from  io.Reader
+	check func() error
+}
+
+func (r checkedReader) Read(p []byte) (int, error) {
+	if err := r.check(); err != nil {
+		return 0, err
+	}
+	return r.from.Read(p)
+}

@@ -15,6 +15,7 @@ import (
 	"pando/internal/backup"
 	"pando/internal/backup/rounds"
 	"pando/internal/host/diskspace"
+	"pando/internal/wait"
 	"pando/snapshot"
 )
 
@@ -71,7 +72,7 @@ func (s *Schedule) isSaved(ctx context.Context, in series, data uint64) bool {
 	file, err := os.Open(path)
 	if err == nil {
 		defer file.Close()
-		_, err = snapshot.Verify(reader{ctx, file}, newest.size, nil)
+		_, err = snapshot.Verify(wait.Checked(file, ctx.Err), newest.size, nil) // a large file must not hold up a stop
 	}
 	if err != nil && ctx.Err() == nil {
 		s.damaged = newest.name
@@ -127,7 +128,7 @@ func (s *Schedule) write(ctx context.Context, in series, path string) (found *ba
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
-		found, err = backup.Verify(reader{ctx, file}, s.size)
+		found, err = backup.Verify(wait.Checked(file, ctx.Err), s.size)
 		return err
 	})
 	return found, err
@@ -159,17 +160,4 @@ func (w *writer) Write(b []byte) (int, error) {
 		}
 	}
 	return w.to.Write(b)
-}
-
-// reader fails once its context has ended, so that a large file does not hold up a stop.
-type reader struct {
-	ctx  context.Context
-	from io.Reader
-}
-
-func (r reader) Read(b []byte) (int, error) {
-	if err := r.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return r.from.Read(b)
 }

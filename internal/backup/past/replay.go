@@ -199,33 +199,21 @@ func (r *replay) load(ctx context.Context, p *Past, base file) error {
 		loaded += int64(len(path.Base(key)) + len(value) + nodeMemory)
 		return value
 	})
-	in := &checkedReader{check: func() error { return cmp.Or(ctx.Err(), r.charge(loaded)) }}
+	var interruption error
+	check := func() error {
+		interruption = cmp.Or(ctx.Err(), r.charge(loaded))
+		return interruption
+	}
 	var install func()
 	err := p.loadSnapshot(base, func(payload io.Reader) (err error) {
-		in.from = payload
-		install, err = r.store.Prepare(in)
+		install, err = r.store.Prepare(wait.Checked(payload, check))
 		return err
 	})
-	if err = cmp.Or(in.err, err); err == nil {
+	if err = cmp.Or(interruption, err); err == nil {
 		install()
 		r.store.Publish(base.index, base.term)
 	}
 	return err
-}
-
-// checkedReader reads for as long as a check passes.
-type checkedReader struct {
-	from  io.Reader
-	check func() error
-	err   error // of the check
-}
-
-// Read implements io.Reader.
-func (c *checkedReader) Read(p []byte) (int, error) {
-	if c.err = c.check(); c.err != nil {
-		return 0, c.err
-	}
-	return c.from.Read(p)
 }
 
 // run applies the log from a base to the upper milestone, and checks that it has arrived there.
