@@ -136,26 +136,18 @@ func (s *Source) OpenImage(ctx context.Context) (io.ReadCloser, int64, error) {
 
 // send writes an image to a pipe, and closes both. The first error of the pipe is the one that counts.
 func send(ctx context.Context, image snapshot.Backup, w *io.PipeWriter) {
-	sent := make(chan struct{})
-	go func() {
-		defer close(sent)
+	sending, end := context.WithCancel(ctx)
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	sender.Go(func() {
+		defer end()
 		_, err := image.WriteTo(w)
 		w.CloseWithError(errors.Join(err, image.Close()))
-	}()
-	watch := time.NewTicker(watchEvery)
-	defer watch.Stop()
-	for {
-		select {
-		case <-sent:
-			return
-		case <-ctx.Done():
-			w.CloseWithError(ctx.Err())
-			<-sent
-			return
-		case <-watch.C:
-			if image.Outgrown() {
-				w.CloseWithError(errOutgrown)
-			}
+	})
+	for range wait.Ticks(sending, watchEvery) {
+		if image.Outgrown() {
+			w.CloseWithError(errOutgrown)
 		}
 	}
+	w.CloseWithError(sending.Err()) // no effect if the sender has ended
 }
