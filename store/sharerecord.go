@@ -13,41 +13,44 @@ import (
 const sharesRecord = clusterPrefix + "/shares"
 
 // RecordedShares are Shares and the directories whose share etcd has ended, in order.
-func (v *View) RecordedShares() []string { return recordedShares(v.root.Lookup(sharesRecord)) }
+func (v *View) RecordedShares() []string { return readList[string](v.root, sharesRecord) }
 
-func recordedShares(n *tree.Node, reached int) (dirs []string) {
-	if reached < len(sharesRecord) || json.Unmarshal([]byte(n.Value()), &dirs) != nil {
+// readList returns the list in a record, or nil if the record is missing or is not understood.
+func readList[T any](root *tree.Node, record string) (list []T) {
+	n, reached := root.Lookup(record)
+	if reached < len(record) || json.Unmarshal([]byte(n.Value()), &list) != nil {
 		return nil
 	}
-	return dirs
+	return list
 }
 
 // ForgetShare removes a directory from View.RecordedShares, and reports whether it was there.
 func (s *Store) ForgetShare(dir string) bool {
-	dirs := recordedShares(s.tree.Lookup(sharesRecord))
+	dirs := readList[string](s.appliedRoot(), sharesRecord)
 	i := slices.Index(dirs, dir)
 	if i >= 0 {
-		s.writeSharesRecord(slices.Delete(dirs, i, i+1))
+		writeList(s, sharesRecord, slices.Delete(dirs, i, i+1))
 	}
 	return i >= 0
 }
 
 // recordShares adds the current shares to the record.
 func (s *Store) recordShares() {
-	before := recordedShares(s.tree.Lookup(sharesRecord))
+	before := readList[string](s.appliedRoot(), sharesRecord)
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, s.shares))))
 	if len(all) > len(before) {
-		s.writeSharesRecord(all)
+		writeList(s, sharesRecord, all)
 	}
 }
 
-func (s *Store) writeSharesRecord(dirs []string) {
-	if len(dirs) == 0 {
-		s.tree.Remove(sharesRecord)
+// writeList replaces a record, and takes no index. An empty list has no record.
+func writeList[T any](s *Store, record string, list []T) {
+	if len(list) == 0 {
+		s.tree.Remove(record)
 		return
 	}
-	text, _ := json.Marshal(dirs) // strings can be encoded
-	s.tree.PutFile(sharesRecord, string(text), tree.Attr{Created: s.index, Modified: s.index})
+	text, _ := json.Marshal(list) // strings and numbers can be encoded
+	s.tree.PutFile(record, string(text), tree.Attr{Created: s.index, Modified: s.index})
 }
 
 // removedRecord lists the RemovedCopies. It is written as sharesRecord is.
@@ -63,14 +66,7 @@ type RemovedCopy struct {
 }
 
 // RemovedCopies has the last RemovedCopy of each directory and API.
-func (v *View) RemovedCopies() []RemovedCopy { return removedCopies(v.root.Lookup(removedRecord)) }
-
-func removedCopies(n *tree.Node, reached int) (all []RemovedCopy) {
-	if reached < len(removedRecord) || json.Unmarshal([]byte(n.Value()), &all) != nil {
-		return nil
-	}
-	return all
-}
+func (v *View) RemovedCopies() []RemovedCopy { return readList[RemovedCopy](v.root, removedRecord) }
 
 // NoteRemovedInV2 adds the copy that has just been removed here to View.RemovedCopies.
 func (s *Store) NoteRemovedInV2(dir string) { s.noteRemoved(RemovedCopy{Dir: dir, Gone: s.index}) }
@@ -81,9 +77,8 @@ func (s *Store) NoteRemovedInV3(dir string, revision int64) {
 }
 
 func (s *Store) noteRemoved(c RemovedCopy) {
-	others := slices.DeleteFunc(removedCopies(s.tree.Lookup(removedRecord)), func(o RemovedCopy) bool {
+	others := slices.DeleteFunc(readList[RemovedCopy](s.appliedRoot(), removedRecord), func(o RemovedCopy) bool {
 		return o.Dir == c.Dir && o.InV3 == c.InV3
 	})
-	text, _ := json.Marshal(append(others, c)) // strings and numbers can be encoded
-	s.tree.PutFile(removedRecord, string(text), tree.Attr{Created: s.index, Modified: s.index})
+	writeList(s, removedRecord, append(others, c))
 }
