@@ -111,10 +111,7 @@ func (c *MemberChange) peerURLs(members []Member) (urls []string, ok bool) {
 
 // setPeerURLs writes a member's raftAttributes: one index.
 func (s *Store) setPeerURLs(id uint64, urls []string, exists bool) bool {
-	value, err := json.Marshal(memberRaftAttributes{PeerURLs: urls})
-	if err != nil {
-		return false
-	}
+	value, _ := json.Marshal(memberRaftAttributes{PeerURLs: urls}) // strings and a boolean
 	path := MemberPath(id) + "/" + raftAttribute
 	return s.Apply(0, 0, Command{Method: MethodPut, Path: path, Val: string(value), PrevExist: boolean(exists)}).Err == nil
 }
