@@ -131,26 +131,19 @@ func controlGroups(proc procfs.FS, root, controller string) []string {
 func processorQuota(dir string) float64 {
 	var used, period float64
 	if text, err := os.ReadFile(filepath.Join(dir, "cpu.max")); err == nil {
-		if n, _ := fmt.Sscan(string(text), &used, &period); n == 2 && used > 0 && period > 0 { // "max" is no number
-			return used / period
-		}
-		return math.Inf(1)
+		_, _ = fmt.Sscan(string(text), &used, &period) // "max" is no number, and leaves both at 0
+	} else {
+		used, period = float64(readNumber(dir, "cpu.cfs_quota_us")), float64(readNumber(dir, "cpu.cfs_period_us"))
 	}
-	micros := readNumber(dir, "cpu.cfs_quota_us")
-	every := readNumber(dir, "cpu.cfs_period_us")
-	if micros > 0 && every > 0 { // -1 is no limit
-		return float64(micros) / float64(every)
+	if used > 0 && period > 0 { // -1 is no limit
+		return used / period
 	}
 	return math.Inf(1)
 }
 
 // readNumber reads a file that holds one; 0 if there is no such file or it says "max".
-func readNumber(dir, file string) int64 {
-	text, err := os.ReadFile(filepath.Join(dir, file))
-	if err != nil {
-		return 0
-	}
-	var n int64
+func readNumber(dir, file string) (n int64) {
+	text, _ := os.ReadFile(filepath.Join(dir, file))
 	_, _ = fmt.Sscan(string(text), &n) // an error leaves n at 0
 	return n
 }
