@@ -101,15 +101,6 @@ func Verify(r io.Reader, size int64, use func(payload io.Reader) error) (Found, 
 	return found, cmp.Or(err, misused)
 }
 
-// SkipPayload moves a file that Verify has read to where its database begins.
-func SkipPayload(file io.ReadSeeker) error {
-	frame, err := frameSize(bufio.NewReader(file))
-	if err == nil {
-		_, err = file.Seek(frame, io.SeekStart)
-	}
-	return err
-}
-
 // ExtractDatabase writes the database in a file that Verify has read to another one, which is durable but for its name.
 func ExtractDatabase(f fsys.FS, file, to string) error {
 	from, err := f.OpenFile(file, os.O_RDONLY, 0)
@@ -117,7 +108,11 @@ func ExtractDatabase(f fsys.FS, file, to string) error {
 		return err
 	}
 	defer from.Close()
-	if err := SkipPayload(from); err != nil {
+	frame, err := frameSize(bufio.NewReader(from))
+	if err != nil {
+		return err
+	}
+	if _, err := from.Seek(frame, io.SeekStart); err != nil { // the database begins there
 		return err
 	}
 	_, err = saveDatabase(f, to, bufio.NewReader(from))
