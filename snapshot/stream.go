@@ -12,8 +12,6 @@ import (
 // Stream is a snapshot on its way to somebody else, as the bytes of its file. The crc stands in front of them, so the payload
 // is written twice: once to be measured and summed up, and once for the reader.
 type Stream struct {
-	Meta Meta
-
 	head, tail []byte
 	payload    Payload
 	size       int64 // of the payload
@@ -31,7 +29,7 @@ func NewStream(m Meta, p Payload) (*Stream, error) {
 	head := protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), uint64(crc))
 	head = protowire.AppendTag(head, 2, protowire.BytesType)
 	head = protowire.AppendVarint(head, uint64(len(inner)+len(tail))+uint64(sum.n))
-	return &Stream{Meta: m, head: append(head, inner...), tail: tail, payload: p, size: sum.n}, nil
+	return &Stream{head: append(head, inner...), tail: tail, payload: p, size: sum.n}, nil
 }
 
 // Size is how many bytes WriteTo writes.
