@@ -41,17 +41,13 @@ const (
 // here. After the error of ctx, ErrInDoubt and ErrStopped the change may have been carried out or
 // not; after any other it was not. The condition's index may be that of another member.
 func (c Conditional) ChangeMembership(ctx context.Context, kind raftpb.ConfChangeType, id uint64, member []byte) error {
-	asked := newChange(confChange(kind, id, member), ctx.Done())
-	asked.asOf = c.asOf
-	return c.n.change(ctx, asked)
+	return c.change(ctx, &change{entry: confChange(kind, id, member)})
 }
 
 // AddStandby is ChangeMembership with AddLearner for a member that must not vote: with etcd members
 // it returns ErrNoLearners. The member stays a learner for as long as Roster.Standby says so.
 func (c Conditional) AddStandby(ctx context.Context, id uint64, member []byte) error {
-	asked := newChange(confChange(AddLearner, id, member), ctx.Done())
-	asked.asOf, asked.standby = c.asOf, true
-	return c.n.change(ctx, asked)
+	return c.change(ctx, &change{entry: confChange(AddLearner, id, member), standby: true})
 }
 
 // Promote makes a voter of a learner, as ChangeMembership makes other changes. It returns
@@ -62,22 +58,19 @@ func (c Conditional) Promote(ctx context.Context, id uint64) error {
 
 // PromoteAsEtcd3 is Promote with the entry of etcd 3, which has a context and goes to the state machine.
 func (c Conditional) PromoteAsEtcd3(ctx context.Context, id uint64, context []byte) error {
-	asked := newChange(confChange(AddVoter, id, context), ctx.Done())
-	asked.asOf, asked.promotesAsEtcd3 = c.asOf, true
-	return c.n.change(ctx, asked)
+	return c.change(ctx, &change{entry: confChange(AddVoter, id, context), promotesAsEtcd3: true})
 }
 
 // RemoveIfSilent removes a member that has not answered the leader for an election timeout, and
 // waits for that. It returns ErrMemberAnswers as soon as the member answers.
 func (c Conditional) RemoveIfSilent(ctx context.Context, id uint64) error {
-	asked := newChange(confChange(RemoveMember, id, nil), ctx.Done())
-	asked.asOf, asked.ifSilent = c.asOf, true
-	return c.n.change(ctx, asked)
+	return c.change(ctx, &change{entry: confChange(RemoveMember, id, nil), ifSilent: true})
 }
 
-// change hands a change to the loop and waits for its outcome.
-func (n *Node) change(ctx context.Context, asked *change) error {
-	if err := n.onLoop(ctx, func(l *loop) { l.membership.queueChange(asked) }); err != nil {
+// change gives a change its condition and its caller, hands it to the loop and waits for its outcome.
+func (c Conditional) change(ctx context.Context, asked *change) error {
+	asked.asOf, asked.gone, asked.done = c.asOf, ctx.Done(), make(chan error, 1)
+	if err := c.n.onLoop(ctx, func(l *loop) { l.membership.queueChange(asked) }); err != nil {
 		return err
 	}
 	select {
