@@ -96,6 +96,9 @@ func newNode(cfg Config, sm StateMachine) (*Node, error) {
 	cfg.env = cmp.Or[environment](cfg.env, realEnvironment{})
 	cfg.Observer = cmp.Or[Observer](cfg.Observer, noObserver{})
 	cfg.Roster = cmp.Or[Roster](cfg.Roster, noRoster{})
+	if cfg.Retire == nil {
+		cfg.Retire = cfg.FS.Remove
+	}
 	st, err := open(cfg, sm)
 	if err != nil {
 		return nil, err

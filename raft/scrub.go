@@ -96,7 +96,7 @@ func (n *Node) Rewrite(ctx context.Context, advance func(context.Context) error)
 		index = n.snaps.newest.Load().Meta.Index + 1
 	}
 	return n.withLog(func(w *wal.WAL) error { // etcd reads all segments, needed or not
-		_, err := w.Purge(first, min(n.cfg.MaxWALs, 1), n.retire)
+		_, err := w.Purge(first, min(n.cfg.MaxWALs, 1), n.cfg.Retire)
 		return err
 	})
 }

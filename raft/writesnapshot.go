@@ -421,7 +421,7 @@ func (s *snapshotter) tidy() {
 	keep := slices.Clone(s.keep)
 	s.mu.Unlock()
 	if n := s.n.cfg.MaxSnapshots; n > 0 {
-		if err := snapshot.Purge(s.n.cfg.FS, s.dir, max(n, 2), s.n.retire); err != nil {
+		if err := snapshot.Purge(s.n.cfg.FS, s.dir, max(n, 2), s.n.cfg.Retire); err != nil {
 			s.n.log.Warn("old snapshots not removed", zap.Error(err))
 		}
 	}
@@ -432,14 +432,6 @@ func (s *snapshotter) tidy() {
 	if err != nil && !errors.Is(err, ErrStopped) {
 		s.n.log.Warn("old log files not removed", zap.Error(err))
 	}
-}
-
-// retire takes away a snapshot or a log segment that no start needs any more.
-func (n *Node) retire(file string) error {
-	if n.cfg.Retire != nil {
-		return n.cfg.Retire(file)
-	}
-	return n.cfg.FS.Remove(file)
 }
 
 func snapshotMeta(index, term uint64, cs *raftpb.ConfState) snapshot.Meta {
