@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -83,9 +84,7 @@ func Load(f fsys.FS, file File, use func(payload io.Reader) error) (File, error)
 // crc was verified over the whole file. One that ok agrees to but cannot be read is renamed to *.broken and logged; log
 // may be nil. The caller closes the Reader.
 func Newest(f fsys.FS, dir string, ok func(index, term uint64) bool, log *zap.Logger) (*Reader, error) {
-	if log == nil {
-		log = zap.NewNop()
-	}
+	log = cmp.Or(log, zap.NewNop())
 	names, err := Names(f, dir)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package logging
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -75,9 +76,7 @@ func (l *Limiter) Allow(topic string) (note zap.Field, ok bool) {
 
 // AllowClient is for a line about a client, which gets one line a minute. The address has no port.
 func (l *Limiter) AllowClient(topic, user, address string) (note zap.Field, ok bool) {
-	if address == "" {
-		address = "unknown"
-	}
+	address = cmp.Or(address, "unknown")
 	return l.allow(topic, Shorten(user), Shorten(address), linesPerTopic)
 }
 
