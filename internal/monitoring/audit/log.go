@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"context"
 	"errors"
 	"hash/maphash"
 	"math/bits"
@@ -77,9 +78,12 @@ type Log struct {
 	seed    maphash.Seed
 	renewed [renewalSlots]renewal // the apply goroutine's
 
-	added, sealed     chan struct{} // capacity 1: an open block has a record; a queue has a block
-	stop, paced, done chan struct{} // closed by Close, pace and write. done is nil before Start
-	warnings          rate.Sometimes
+	added, sealed chan struct{}   // capacity 1: an open block has a record; a queue has a block
+	paced         chan struct{}   // pace closes it
+	life          context.Context // ends at Close
+	stop          context.CancelFunc
+	running       sync.WaitGroup
+	warnings      rate.Sometimes
 }
 
 // track collects one kind of records into blocks.
@@ -106,9 +110,9 @@ func New(o Options) (l *Log, err error) {
 	}
 	l = &Log{
 		o: o, seed: maphash.MakeSeed(), warnings: rate.Sometimes{Interval: time.Minute},
-		added: make(chan struct{}, 1), sealed: make(chan struct{}, 1),
-		stop: make(chan struct{}), paced: make(chan struct{}),
+		added: make(chan struct{}, 1), sealed: make(chan struct{}, 1), paced: make(chan struct{}),
 	}
+	l.life, l.stop = context.WithCancel(context.Background())
 	for i := range l.tracks {
 		ln := &l.tracks[i]
 		ln.maxBlock = maxBlock
@@ -142,9 +146,8 @@ func (l *Log) Start(member uint64) {
 	if l.stream != nil {
 		l.stream.start(member)
 	}
-	l.done = make(chan struct{})
-	go l.pace()
-	go l.write()
+	l.running.Go(l.pace)
+	l.running.Go(l.write)
 }
 
 // Close writes what is left and makes the files durable. It gives up on a disk that does not answer.
@@ -152,13 +155,9 @@ func (l *Log) Close() {
 	if l == nil {
 		return
 	}
-	close(l.stop)
-	if l.done != nil {
-		select {
-		case <-l.done:
-		case <-time.After(closePatience):
-			l.o.Logger.Warn("the last audit records are not on the disk, which does not answer")
-		}
+	l.stop()
+	if !wait.AtMost(closePatience, l.running.Wait) {
+		l.o.Logger.Warn("the last audit records are not on the disk, which does not answer")
 	}
 	if l.stream != nil {
 		l.stream.close()
@@ -288,18 +287,9 @@ func (l *Log) seal(track int, to Position) {
 func (l *Log) pace() {
 	defer close(l.paced)
 	defer l.sealAll(true)
-	for {
-		select {
-		case <-l.added:
-		case <-l.stop:
-			return
-		}
+	for l.life.Err() == nil && wait.For(l.life, l.added) {
 		l.sealAll(false)
-		select {
-		case <-time.After(flushPause):
-		case <-l.stop:
-			return
-		}
+		wait.Sleep(l.life, flushPause)
 	}
 }
 
@@ -324,7 +314,6 @@ func (l *Log) sealAll(last bool) {
 
 // write empties the queues until pace has ended, and then syncs the files.
 func (l *Log) write() {
-	defer close(l.done)
 	for more := true; more; l.flush() {
 		select {
 		case <-l.sealed:

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -28,8 +29,10 @@ type stream struct {
 	log      *zap.Logger
 	warnings rate.Sometimes
 
-	wake       chan struct{} // capacity 1
-	stop, done chan struct{} // closed by close; by the goroutine. done is nil before start
+	wake    chan struct{}   // capacity 1
+	life    context.Context // ends at close
+	stop    context.CancelFunc
+	running sync.WaitGroup
 
 	mu      *sync.Mutex // the Log's, so that blocks which it seals together are taken together
 	queue   []queued
@@ -51,8 +54,9 @@ type queued struct {
 func newStream(path, member string, mu *sync.Mutex, log *zap.Logger) (*stream, error) {
 	s := &stream{
 		path: path, name: member, mu: mu, log: log, warnings: rate.Sometimes{Interval: time.Minute},
-		wake: make(chan struct{}, 1), stop: make(chan struct{}),
+		wake: make(chan struct{}, 1),
 	}
+	s.life, s.stop = context.WithCancel(context.Background())
 	if err := s.open(); err != nil && !errors.Is(err, syscall.ENXIO) { // a pipe may get its reader later
 		return nil, fmt.Errorf("--audit-log: %w", err)
 	}
@@ -90,20 +94,18 @@ func (s *stream) closeFile() {
 func (s *stream) start(member uint64) {
 	s.mu.Lock() // offer reads the origin
 	defer s.mu.Unlock()
-	s.name, s.origin, s.done = nameOf(s.name, member), uint16(member), make(chan struct{})
-	go s.run()
+	s.name, s.origin = nameOf(s.name, member), uint16(member)
+	s.running.Go(s.run)
 }
 
 // close waits for the rest of the queue, unless the reader is stuck.
 func (s *stream) close() {
-	close(s.stop)
-	if s.done == nil {
+	s.stop()
+	closed := wait.AtMost(closePatience, func() {
+		s.running.Wait()
 		s.closeFile()
-		return
-	}
-	select {
-	case <-s.done:
-	case <-time.After(closePatience):
+	})
+	if !closed {
 		s.log.Warn("the last lines of --audit-log are not written, because it is blocked", zap.String("file", s.path))
 	}
 }
@@ -138,22 +140,15 @@ func (s *stream) take() (blocks []block, gap bool) {
 }
 
 func (s *stream) run() {
-	defer close(s.done)
-	defer s.closeFile()
-	for {
-		wake, retry := s.wake, (<-chan time.Time)(nil)
+	for more := true; more; {
 		if err := s.drain(); err != nil {
 			s.warnings.Do(func() { s.log.Warn("cannot write to --audit-log, will retry", zap.Error(err)) })
-			wake, retry = nil, time.After(retryPause)
-		}
-		select {
-		case <-wake:
-		case <-retry:
-		case <-s.stop:
-			_ = s.drain() // there is no later attempt
-			return
+			more = wait.Sleep(s.life, retryPause)
+		} else {
+			more = wait.For(s.life, s.wake)
 		}
 	}
+	_ = s.drain() // there is no later attempt
 }
 
 // drain writes until the queue is empty. The lines are not synced.
