@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -35,9 +36,9 @@ const (
 // place. So a save creates nothing in a directory that has been emptied, and never reaches a disk that
 // was mounted later. The file is never synced: a power cut may lose or damage its lines.
 type saver struct {
-	stop  context.CancelFunc
-	final string        // the state to write at the end; set before stop is called
-	done  chan struct{} // closed when the goroutine ends
+	stop    context.CancelFunc
+	final   string // the state to write at the end; set before stop is called
+	running sync.WaitGroup
 }
 
 // StartSaving loads the entries of earlier runs from a file, and then keeps the file up to date. It
@@ -45,10 +46,8 @@ type saver struct {
 // the data directory, and calls StopSaving later.
 func (l *List) StartSaving(disk fsys.FS, path string, log *zap.Logger) {
 	ctx, stop := context.WithCancel(context.Background())
-	s := &saver{stop: stop, done: make(chan struct{})}
-	l.saver.Store(s)
-	go func() {
-		defer close(s.done)
+	s := &saver{stop: stop}
+	s.running.Go(func() {
 		file, err := disk.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 		if err != nil {
 			return
@@ -65,7 +64,8 @@ func (l *List) StartSaving(disk fsys.FS, path string, log *zap.Logger) {
 			wait.Sleep(ctx, savePause)
 		}
 		l.save(file, s.final, size)
-	}()
+	})
+	l.saver.Store(s)
 }
 
 // StopSaving saves the list for the last time, with the error that has ended the member, if any.
@@ -85,10 +85,7 @@ func (l *List) stopSaving(state string) {
 	}
 	s.final = state
 	s.stop()
-	select {
-	case <-s.done:
-	case <-time.After(stopPatience):
-	}
+	wait.AtMost(stopPatience, s.running.Wait)
 }
 
 // save overwrites a file of the given size, and returns the new size.
