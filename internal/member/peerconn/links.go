@@ -102,7 +102,7 @@ type Links struct {
 // New returns Links without connections. The member need not have started.
 func New(m *member.Member, mark *founding.Mark) *Links {
 	return &Links{
-		m: m, Mark: mark, Stats: peerstats.New(nil), joined: make(chan struct{}),
+		m: m, Mark: mark, Stats: peerstats.New(), joined: make(chan struct{}),
 		known: map[uint64][]string{}, given: map[uint64][]string{}, detours: map[uint64]detour{},
 		unknown: make(chan peer.Member, maxUnknown), strangers: make(chan peer.Stranger, 1),
 	}

@@ -14,8 +14,6 @@ import (
 
 // Stats are the counters of one member. Its methods may be called from any goroutine.
 type Stats struct {
-	now func() time.Time
-
 	mu             sync.Mutex
 	sent, received traffic
 	followers      map[uint64]*follower
@@ -56,17 +54,12 @@ type follower struct {
 // snapshot none comes.
 const patience = 10 * time.Second
 
-// New returns counters at zero. now is the clock; nil is time.Now.
-func New(now func() time.Time) *Stats {
-	if now == nil {
-		now = time.Now
-	}
-	return &Stats{now: now, followers: map[uint64]*follower{}}
-}
+// New returns counters at zero.
+func New() *Stats { return &Stats{followers: map[uint64]*follower{}} }
 
 // Sent counts an append to a follower, with the index of its last entry, 0 if it has none, and its size in bytes.
 func (s *Stats) Sent(to, last uint64, size int) {
-	now := s.now()
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sent.add(now, size)
@@ -77,7 +70,7 @@ func (s *Stats) Sent(to, last uint64, size int) {
 
 // Heartbeat notes one to a follower. It returns the time since the one before, 0 for the first of a term.
 func (s *Stats) Heartbeat(to, term uint64) (gap time.Duration) {
-	now := s.now()
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f := s.of(to)
@@ -90,7 +83,7 @@ func (s *Stats) Heartbeat(to, term uint64) (gap time.Duration) {
 
 // Received counts an append from a leader.
 func (s *Stats) Received(size int) {
-	now := s.now()
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.received.add(now, size)
@@ -98,7 +91,7 @@ func (s *Stats) Received(size int) {
 
 // Acknowledged counts an append that a follower has taken, up to an index.
 func (s *Stats) Acknowledged(from, index uint64) {
-	now := s.now()
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f := s.of(from)
@@ -163,7 +156,7 @@ func (s *Stats) Follower(id uint64) Follower {
 
 // Traffic returns both directions.
 func (s *Stats) Traffic() (sent, received Traffic) {
-	now := s.now()
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sent.at(now), s.received.at(now)
