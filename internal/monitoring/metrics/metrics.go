@@ -91,21 +91,15 @@ func New(version string, span func() (oldest, last uint64), read func() State) *
 // ServeHTTP answers a scrape, in Prometheus' text format, whatever else is asked for.
 func (m *Metrics) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r.Header.Del("Accept") // a Prometheus that reads native histograms would be given protobuf
-	m.handler.ServeHTTP(&plainWriter{ResponseWriter: w}, r)
+	m.handler.ServeHTTP(plainWriter{w}, r)
 }
 
 // plainWriter gives the content type that etcd gives, without the parameters that nothing but a recent Prometheus understands.
-type plainWriter struct {
-	http.ResponseWriter
-	begun bool
-}
+type plainWriter struct{ http.ResponseWriter }
 
-// Write sends the head first.
-func (w *plainWriter) Write(p []byte) (int, error) {
-	if !w.begun {
-		w.begun = true
-		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-	}
+// Write sets the content type, which has no effect once the head has been sent.
+func (w plainWriter) Write(p []byte) (int, error) {
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 	return w.ResponseWriter.Write(p)
 }
 
