@@ -22,11 +22,7 @@ func (m *Metrics) ShowBudget(b *budget.Budget) {
 
 // ShowRefusedConnections adds how many connections each port has refused. It is called once.
 func (m *Metrics) ShowRefusedConnections(read func() map[string]uint64) {
-	m.onScrape(func(to samples) {
-		for port, count := range read() {
-			to.counter(connectionsRefused, count, port)
-		}
-	})
+	m.onScrape(func(to samples) { to.counters(connectionsRefused, read()) })
 }
 
 var (

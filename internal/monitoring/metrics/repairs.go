@@ -2,11 +2,7 @@ package metrics
 
 // ShowRepairs adds the number of repairs for each cause, as read at each scrape. It is called once.
 func (m *Metrics) ShowRepairs(read func() map[string]uint64) {
-	m.onScrape(func(to samples) {
-		for cause, count := range read() {
-			to.counter(repairs, count, cause)
-		}
-	})
+	m.onScrape(func(to samples) { to.counters(repairs, read()) })
 }
 
 var repairs = describe("pando_repairs_total",

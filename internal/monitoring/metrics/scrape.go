@@ -24,6 +24,13 @@ func (to samples) counter(d *prometheus.Desc, count uint64, labels ...string) {
 	to <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(count), labels...)
 }
 
+// counters shows one counter for each value of a label.
+func (to samples) counters(d *prometheus.Desc, counts map[string]uint64) {
+	for label, count := range counts {
+		to.counter(d, count, label)
+	}
+}
+
 // counterIfUsed leaves a counter out while it is 0.
 func (to samples) counterIfUsed(d *prometheus.Desc, count uint64, labels ...string) {
 	if count > 0 {

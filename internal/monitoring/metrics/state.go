@@ -188,9 +188,7 @@ func (m *Metrics) collectState(to samples, now State, version string) {
 	to.counter(backupFailures, now.BackupFailures)
 	to.gauge(offsiteSuccess, timestamp(now.OffsiteSuccess))
 	to.gauge(offsiteInterval, now.OffsiteEvery.Seconds())
-	for step, count := range now.OffsiteFailures {
-		to.counter(offsiteFailures, count, step)
-	}
+	to.counters(offsiteFailures, now.OffsiteFailures)
 	to.counter(auditDropped, now.HistoryDropped, "history")
 	to.counter(auditDropped, now.AuditLogDropped, "audit-log")
 	collectEtcd3(to, now)
