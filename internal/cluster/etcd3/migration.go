@@ -14,7 +14,7 @@ import (
 	"pando/store/compat"
 )
 
-// Member is the member that runs beside etcd. Any goroutine may call its methods.
+// Member is the member that runs beside etcd, or in its place. Any goroutine may call its methods.
 type Member interface {
 	MemberID() uint64
 	ClusterID() uint64
@@ -30,6 +30,12 @@ type Member interface {
 	Do(ctx context.Context, c store.Command) (store.Result, error)
 	Insist(c store.Command) bool
 	RequestTimeout() time.Duration
+	// MarkGuarded closes Guarded.
+	MarkGuarded()
+	Guarded() <-chan struct{}
+	// Done is closed when the log has stopped, and Err says why.
+	Done() <-chan struct{}
+	Err() error
 }
 
 // Migration is a member's part in the live move of its cluster from etcd 3. Only housekeeping calls

@@ -17,26 +17,11 @@ import (
 // until the log has a record of it (see access.Restriction). It also records the restrictions with
 // which a new cluster begins.
 
-// RestrictedMember is the member that may have been etcd. Any goroutine may call its methods.
-type RestrictedMember interface {
-	access.Member
-	MemberID() uint64
-	Record() store.Member
-	Insist(c store.Command) bool
-	// MarkGuarded closes Guarded.
-	MarkGuarded()
-	Guarded() <-chan struct{}
-	Replayed() <-chan struct{}
-	// Done is closed when the log has stopped, and Err says why.
-	Done() <-chan struct{}
-	Err() error
-}
-
 // Restrictions are those of one member. Any goroutine may call ComparesAddresses; one calls
 // OverruleWaivers, Inherit and Persist, in that order.
 type Restrictions struct {
 	*access.Guard
-	Member    RestrictedMember
+	Member    Member
 	Cluster   *compat.Cluster
 	Config    *config.Config
 	TakenOver bool // a directory of etcd 3 has been put aside here
