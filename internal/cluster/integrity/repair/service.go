@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/internal/cluster/integrity/consistency"
 	"pando/internal/cluster/integrity/repair/rules"
 	"pando/internal/host"
 	"pando/internal/member/membership"
@@ -41,17 +42,10 @@ type Member interface {
 	Replace(ctx context.Context, r membership.Replacement) error
 }
 
-// Checker compares the members' data.
-type Checker interface {
-	Verdict() *verdict.Verdict
-	// Refusal is not nil while this member is quarantined.
-	Refusal() error
-}
-
 // Options are what a Service works with.
 type Options struct {
 	Member  Member
-	Checker Checker
+	Checker *consistency.Checker
 	Journal *Journal
 	Mark    fmt.Stringer // of the founding
 	Client  peer.Client
