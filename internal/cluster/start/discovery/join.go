@@ -96,12 +96,12 @@ func (s Service) find(ctx context.Context, self *member) ([]config.Member, error
 	at := search{client: c, log: s.Logger, self: self}
 	for pause := firstWait; ; pause = min(2*pause, lastWait) {
 		began := time.Now()
-		nodes, size, err := at.attempt(ctx)
+		nodes, err := at.attempt(ctx)
 		switch {
 		case err == nil && self.isLost(nodes):
 			return nil, ErrLost
 		case err == nil:
-			return parse(nodes, size)
+			return parse(nodes)
 		case !self.retries(err):
 			return nil, err
 		case ctx.Err() != nil:
@@ -119,7 +119,7 @@ func (s Service) find(ctx context.Context, self *member) ([]config.Member, error
 }
 
 // parse makes members of what they registered.
-func parse(nodes []node, size int) ([]config.Member, error) {
+func parse(nodes []node) ([]config.Member, error) {
 	var values []string
 	for _, n := range nodes {
 		values = append(values, n.Value)
@@ -128,7 +128,7 @@ func parse(nodes []node, size int) ([]config.Member, error) {
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrInvalidURL, err)
-	case len(members) != size:
+	case len(members) != len(nodes):
 		return nil, ErrDuplicateName
 	}
 	return members, nil
@@ -143,17 +143,17 @@ type directory struct {
 }
 
 // attempt goes through the protocol as far as it gets. What it got is kept in self.
-func (s search) attempt(ctx context.Context) ([]node, int, error) {
+func (s search) attempt(ctx context.Context) ([]node, error) {
 	d, err := s.look(ctx)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if s.self != nil && !s.self.done {
 		if err := s.register(ctx, d); err != nil {
-			return nil, 0, err
+			return nil, err
 		}
 		if d, err = s.look(ctx); err != nil {
-			return nil, 0, err
+			return nil, err
 		}
 	}
 	for _, n := range d.nodes {
@@ -162,11 +162,11 @@ func (s search) attempt(ctx context.Context) ([]node, int, error) {
 	for len(d.nodes) < d.size {
 		s.log.Info(fmt.Sprintf("discovery: found %d peer(s), waiting for %d more", len(d.nodes), d.size-len(d.nodes)))
 		if err := s.next(ctx, d); err != nil {
-			return nil, 0, err
+			return nil, err
 		}
 	}
 	s.log.Info(fmt.Sprintf("discovery: found %d needed peer(s)", len(d.nodes)))
-	return d.nodes, d.size, nil
+	return d.nodes, nil
 }
 
 func (s search) found(n node) {
@@ -200,26 +200,21 @@ func (s search) look(ctx context.Context) (*directory, error) {
 	slices.SortStableFunc(d.nodes, func(a, b node) int { return cmp.Compare(a.CreatedIndex, b.CreatedIndex) })
 	if len(d.nodes) >= size {
 		d.nodes = d.nodes[:size]
-		if s.self != nil && d.find(s.self.id) == nil {
+		if s.self != nil && !d.has(s.self.id) {
 			return nil, ErrFull
 		}
 	}
 	return d, nil
 }
 
-func (d *directory) find(name string) *node {
-	for i := range d.nodes {
-		if d.nodes[i].name() == name {
-			return &d.nodes[i]
-		}
-	}
-	return nil
+func (d *directory) has(name string) bool {
+	return slices.ContainsFunc(d.nodes, func(n node) bool { return n.name() == name })
 }
 
 // register writes this member into the directory and waits until it can be seen there. Where the answer of an earlier
 // attempt was lost, what is found is ours.
 func (s search) register(ctx context.Context, d *directory) error {
-	if n := d.find(s.self.id); n != nil && s.self.sent && n.Value == s.self.value {
+	if s.self.sent && !s.self.isLost(d.nodes) {
 		s.self.done = true
 		return nil
 	}
@@ -234,7 +229,7 @@ func (s search) register(ctx context.Context, d *directory) error {
 			return nil
 		}
 		return err
-	case v2.IsCode(err, v2.CodeNodeExists) && sent && d.find(s.self.id) == nil: // it came through meanwhile
+	case v2.IsCode(err, v2.CodeNodeExists) && sent && !d.has(s.self.id): // it came through meanwhile
 		return fmt.Errorf("%w: %w", errUnreachable, err)
 	case v2.IsCode(err, v2.CodeNodeExists):
 		return ErrDuplicateID
@@ -251,7 +246,7 @@ func (s search) next(ctx context.Context, d *directory) error {
 	if err == nil {
 		n := *a.Node
 		d.index = n.ModifiedIndex
-		if (a.Action == "create" || a.Action == "set") && path.Dir(n.Key) == d.key && d.find(n.name()) == nil {
+		if (a.Action == "create" || a.Action == "set") && path.Dir(n.Key) == d.key && !d.has(n.name()) {
 			s.found(n)
 			d.nodes = append(d.nodes, n)
 			return nil
