@@ -1,6 +1,7 @@
 package etcd3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -201,10 +202,7 @@ var (
 // refusal says why an etcd 3 must not take part.
 func (e *Etcd3) refusal(m store.Member, p Program) error {
 	v := e.o.Cluster.Store.View()
-	cluster := e.Version()
-	if cluster == "" {
-		cluster = p.Cluster
-	}
+	cluster := cmp.Or(e.Version(), p.Cluster)
 	if !e.possible() || !e.o.Cluster.Migrating() && compat.IsPando(m) {
 		return errOnlyPando
 	}

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -41,9 +42,4 @@ func unlessText(key string) []byte {
 }
 
 // nameOf is what a Line calls a member.
-func nameOf(name string, id uint64) string {
-	if name != "" {
-		return name
-	}
-	return strconv.FormatUint(id, 16)
-}
+func nameOf(name string, id uint64) string { return cmp.Or(name, strconv.FormatUint(id, 16)) }

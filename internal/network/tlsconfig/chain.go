@@ -2,6 +2,7 @@ package tlsconfig
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rsa"
 	"crypto/x509"
 	"fmt"
@@ -45,10 +46,7 @@ func (t trust) explain(sent []*x509.Certificate) advice {
 		}
 		parent, a := t.above(at, sent, what)
 		if parent == nil {
-			if a.text != "" {
-				return a
-			}
-			return t.unknown(at, what)
+			return cmp.Or(a, t.unknown(at, what))
 		}
 		at, what = parent, "the certificate of the CA "+name(parent)+" above it"
 	}
