@@ -67,6 +67,11 @@ type Reply struct {
 	Found      []Sighting `json:"found,omitempty"`
 }
 
+// Lists reports whether the reply has a member in its list.
+func (r Reply) Lists(id uint64) bool {
+	return slices.ContainsFunc(r.Members, func(m Member) bool { return m.ID == id })
+}
+
 // From reports whether a reply counts for a member. One that names no member counts by its URL.
 func (r Reply) From(id uint64, urls []string) bool {
 	return r.Member == id || r.Member == 0 && slices.Contains(urls, r.At)

@@ -50,7 +50,7 @@ func (s *Start) askCluster(ctx context.Context, client peer.Client, m enroll.Set
 	replies := client.GreetAll(ctx, 2*probeTimeout, urls, peer.Greeting{})
 	for _, r := range replies {
 		own := r.Member != 0 && old.SameCluster(r.Identity) // etcd names no member, and shows no votes
-		if own && lists(r, old.Member) && !repair.LeadsWithout(ctx, client, r, old.Member) {
+		if own && r.Lists(old.Member) && !repair.LeadsWithout(ctx, client, r, old.Member) {
 			return errors.New("the cluster has no leader without this member. " + ifLost)
 		}
 	}
@@ -72,9 +72,4 @@ func (s *Start) askCluster(ctx context.Context, client peer.Client, m enroll.Set
 			"If they run etcd, first remove this member, and run %s", join, seat, ifLost, add)
 	}
 	return nil
-}
-
-// lists reports whether a peer has a member in its list.
-func lists(r peer.Reply, id uint64) bool {
-	return slices.ContainsFunc(r.Members, func(m peer.Member) bool { return m.ID == id })
 }

@@ -153,7 +153,7 @@ func (c *call) greeting(url string) peer.Greeting {
 // isSeparateCopy reports whether a process has this member's ID, but no peer in common with it, so
 // that nobody counts both votes. It is a copy of a single server, or was forced into a new cluster.
 func (c *call) isSeparateCopy(r peer.Reply) bool {
-	caughtUp := slices.ContainsFunc(r.Members, func(m peer.Member) bool { return m.ID == r.Member })
+	caughtUp := r.Lists(r.Member)
 	common := slices.ContainsFunc(r.Members, func(m peer.Member) bool { return c.routes[m.ID] != nil })
 	return c.self.IsTwin(r.Identity) && caughtUp && !common
 }
