@@ -81,13 +81,11 @@ func (l *queues) enter(ctx context.Context, from string) (leave func(), err erro
 	if !wait.Send(timed, queue, struct{}{}) {
 		return nil, cmp.Or(ctx.Err(), ErrBusy)
 	}
-	select {
-	case l.slots <- struct{}{}:
-		return func() { <-l.slots; <-queue }, nil
-	case <-timed.Done():
+	if !wait.Send(timed, l.slots, struct{}{}) {
 		<-queue
 		return nil, cmp.Or(ctx.Err(), ErrBusy)
 	}
+	return func() { <-l.slots; <-queue }, nil
 }
 
 // processorTime calls work and returns how long it had a processor. On a busy machine much more

@@ -8,6 +8,7 @@ import (
 
 	"pando/internal/member/membership"
 	"pando/internal/network/peer"
+	"pando/internal/wait"
 )
 
 const maxOwnURLs = 16 // in a greeting
@@ -58,12 +59,11 @@ func (m *Monitor) members() (all []peer.Member) {
 // back at a time for each member. That bounds them, and the second of two twins finds the first.
 func (m *Monitor) callBack(ctx context.Context, g peer.Greeting) (found []peer.Sighting, done bool) {
 	stored, _ := m.calling.LoadOrStore(g.Member, make(chan struct{}, 1))
-	select {
-	case stored.(chan struct{}) <- struct{}{}:
-		defer func() { <-stored.(chan struct{}) }()
-	case <-ctx.Done():
+	turn := stored.(chan struct{})
+	if !wait.Send(ctx, turn, struct{}{}) {
 		return nil, false
 	}
+	defer func() { <-turn }()
 	route := m.links.Routes()[g.Member]
 	urls := slices.DeleteFunc(slices.Concat(route, g.URLs), membership.IsUnknownURL)
 	for _, r := range m.client.GreetAll(ctx, callBackTimeout, urls, peer.Greeting{}) {
