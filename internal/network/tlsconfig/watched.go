@@ -110,9 +110,7 @@ func (w *watched[T]) stat(now time.Time) []stamp {
 	all := make([]stamp, len(w.files))
 	for i, f := range w.files {
 		all[i].at = now
-		if info, err := os.Stat(f.path); err == nil {
-			all[i].info = info
-		}
+		all[i].info, _ = os.Stat(f.path) // nil after an error, which read reports
 	}
 	return all
 }
