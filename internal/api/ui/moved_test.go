@@ -34,6 +34,7 @@ var releasedLinks = []string{
 	"migration.md#replace-a-single-server",
 	"monitoring.md#health",
 	"proxy.md#a-program-that-cannot-show-a-certificate",
+	"reference/api.md#watches-that-end-and-quiet-keys",
 	"reference/cluster.md#a-reverted-machine",
 	"reference/containers.md#where-etcds-data-is",
 	"reference/data.md#removed-and-moved-files",
