@@ -44,19 +44,8 @@ const databaseSuffix = ".snap.db"
 
 // WriteDatabase writes the database that belongs to the snapshot at index, durably but for its name, and closes it.
 func WriteDatabase(f fsys.FS, dir string, index uint64, d Database) error {
-	file, err := f.OpenFile(DatabaseName(dir, index), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return errors.Join(err, d.Close())
-	}
-	_, err = d.WriteTo(&summer{file: durable.Gentle(file)})
-	if err == nil {
-		err = file.Sync()
-	}
-	err = errors.Join(err, d.Close(), file.Close())
-	if err != nil {
-		err = errors.Join(err, f.Remove(file.Name()))
-	}
-	return err
+	err := create(f, DatabaseName(dir, index), 0o600, d.WriteTo)
+	return errors.Join(err, d.Close())
 }
 
 // copying is how the name of the copy begins that a defragmentation makes.
@@ -197,13 +186,20 @@ func saveDatabase(f fsys.FS, name string, r *bufio.Reader) (bool, error) {
 	return found, err
 }
 
-// save writes a file, durably but for its name. After an error there is none.
+// save is create for a database that arrives as a stream.
 func save(f fsys.FS, name string, r io.Reader) error {
-	file, err := f.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	return create(f, name, 0o600, func(w io.Writer) (int64, error) {
+		return io.CopyBuffer(w, onlyReader{r}, make([]byte, 256<<10))
+	})
+}
+
+// create writes a file, durably but for its name. After an error there is none.
+func create(f fsys.FS, name string, mode os.FileMode, write func(io.Writer) (int64, error)) error {
+	file, err := f.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyBuffer(&summer{file: durable.Gentle(file)}, onlyReader{r}, make([]byte, 256<<10))
+	_, err = write(io.MultiWriter(durable.Gentle(file), &counter{})) // the counter paces the work
 	if err == nil {
 		err = file.Sync()
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"pando/internal/host/durable"
 	"pando/internal/host/fsys"
 )
 
@@ -34,20 +33,12 @@ type Received struct {
 // with Discard. There is one at a time in a directory.
 func Receive(f fsys.FS, dir string, r io.Reader) (*Received, error) {
 	in := bufio.NewReaderSize(onlyReader{r}, 256<<10)
-	got, err := receive(f, dir, func(name string) (err error) {
+	got, err := receive(f, dir, func(name string) error {
 		size, err := frameSize(in)
 		if err != nil {
 			return err
 		}
-		file, err := f.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
-		if err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, file.Close()) }()
-		if _, err := io.CopyN(&summer{file: durable.Gentle(file)}, in, size); err != nil {
-			return short(err)
-		}
-		return file.Sync()
+		return short(create(f, name, 0o644, func(w io.Writer) (int64, error) { return io.CopyN(w, in, size) }))
 	})
 	if err != nil {
 		return nil, err
