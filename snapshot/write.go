@@ -107,8 +107,8 @@ func fill(f fsys.FS, name string, m Meta, p Payload) (size int64, err error) {
 	if _, err := file.Write(head); err != nil {
 		return 0, err
 	}
-	out := &summer{file: durable.Gentle(file), crc: crc32.Checksum(head[covered:], castagnoli)}
-	buffered := bufio.NewWriterSize(out, 64<<10)
+	out := &summed{crc: crc32.Checksum(head[covered:], castagnoli)}
+	buffered := bufio.NewWriterSize(io.MultiWriter(durable.Gentle(file), out), 64<<10)
 	if _, err := p.WriteTo(buffered); err != nil {
 		return 0, err
 	}
@@ -130,20 +130,6 @@ func fill(f fsys.FS, name string, m Meta, p Payload) (size int64, err error) {
 // appendFixed appends the varint of v in fixedCRC bytes.
 func appendFixed(b []byte, v uint32) []byte {
 	return append(b, byte(v)|0x80, byte(v>>7)|0x80, byte(v>>14)|0x80, byte(v>>21)|0x80, byte(v>>28))
-}
-
-// summer writes to a file, and sums up what it writes.
-type summer struct {
-	counter
-	file fsys.File
-	crc  uint32
-}
-
-func (s *summer) Write(b []byte) (int, error) {
-	n, err := s.file.Write(b)
-	s.crc = crc32.Update(s.crc, castagnoli, b[:n])
-	_, _ = s.counter.Write(b[:n])
-	return n, err
 }
 
 // removeScratch removes what a Write that did not end has left.
