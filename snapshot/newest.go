@@ -111,8 +111,18 @@ func Newest(f fsys.FS, dir string, ok func(index, term uint64) bool, log *zap.Lo
 	return nil, nil
 }
 
-// open verifies a file whose name says m, and lets its payload be used on the way.
-func open(f fsys.FS, name string, m Meta, use func(payload io.Reader) error) (_ *Reader, err error) {
+// open is openAny for a file whose name says m.
+func open(f fsys.FS, name string, m Meta, use func(payload io.Reader) error) (*Reader, error) {
+	r, err := openAny(f, name, use)
+	if err == nil && (r.Meta.Index != m.Index || r.Meta.Term != m.Term) {
+		r.Close() // it was only read
+		return nil, broken("it covers index %d of term %d, and its name says otherwise", r.Meta.Index, r.Meta.Term)
+	}
+	return r, err
+}
+
+// openAny verifies a file of any name, and lets its payload be used on the way.
+func openAny(f fsys.FS, name string, use func(payload io.Reader) error) (_ *Reader, err error) {
 	file, err := f.OpenFile(name, os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
@@ -132,9 +142,6 @@ func open(f fsys.FS, name string, m Meta, use func(payload io.Reader) error) (_ 
 	}
 	if err != nil {
 		return nil, err
-	}
-	if at.meta.Index != m.Index || at.meta.Term != m.Term {
-		return nil, broken("it covers index %d of term %d, and its name says otherwise", at.meta.Index, at.meta.Term)
 	}
 	return &Reader{Meta: at.meta, Size: info.Size(), payload: io.NewSectionReader(file, at.start, at.len), file: file}, nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"pando/internal/host/fsys"
@@ -17,15 +16,12 @@ const incomingName = "incoming.snap.part"
 
 // Received is a snapshot from another member: durable and verified, but without its name.
 type Received struct {
-	Meta Meta
-	Size int64 // of the file in bytes
+	*Reader
 
-	fs      fsys.FS
-	dir     string
-	file    fsys.File
-	payload *io.SectionReader
-	named   bool
-	other   string // its database
+	fs    fsys.FS
+	dir   string
+	named bool
+	other string // its database
 }
 
 // Receive writes a snapshot, as OpenWhole returns it, to a temporary file in dir, makes it durable and verifies it. Its database
@@ -75,26 +71,12 @@ func receive(f fsys.FS, dir string, write func(name string) error) (_ *Received,
 	if err := write(name); err != nil {
 		return nil, err
 	}
-	file, err := f.OpenFile(name, os.O_RDONLY, 0)
+	r, err := openAny(f, name, nil)
 	if err != nil {
 		return nil, err
 	}
-	info, err := file.Stat()
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	at, err := parse(file, info.Size(), nil)
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return &Received{
-		Meta: at.meta, Size: info.Size(), fs: f, dir: dir, file: file,
-		payload: io.NewSectionReader(file, at.start, at.len),
-	}, nil
+	return &Received{Reader: r, fs: f, dir: dir}, nil
 }
-
-// Read reads the payload.
-func (r *Received) Read(b []byte) (int, error) { return r.payload.Read(b) }
 
 // Database is the name of the database that came with it, "" if none did.
 func (r *Received) Database() string { return r.other }
@@ -115,7 +97,7 @@ func (r *Received) Name() error {
 
 // Discard closes the file, and removes it if it has no name.
 func (r *Received) Discard() error {
-	err := r.file.Close()
+	err := r.Close()
 	if !r.named {
 		err = errors.Join(err, r.fs.Remove(r.file.Name()))
 		if r.other != "" {
