@@ -49,7 +49,7 @@ func (t *Transport) judge(r *http.Request, from uint64) admission.Verdict {
 	if verdict == admission.Greet {
 		t.cfg.Handler.MetUnknown(from, announcedIn(r))
 	}
-	if verdict != admission.Accept && verdict != admission.Removed && t.cfg.Refused != nil {
+	if verdict != admission.Accept && verdict != admission.Removed {
 		t.cfg.Refused(from, announcedIn(r), verdict == admission.OtherFounding)
 	}
 	return verdict

@@ -1,9 +1,7 @@
 package transport
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"io"
 	"time"
 
@@ -40,24 +38,24 @@ type Handler interface {
 	MetUnknown(id uint64, urls []string)
 }
 
-// Config is what New needs. Functions are required unless they say otherwise.
+// Config is what New needs. The Handler, the Logger, TLS and all functions are required.
 type Config struct {
 	MemberID  uint64
 	ClusterID uint64
-	PeerURLs  []string    // this member's own, announced to peers; an etcd that lags behind answers to them
-	Handler   Handler     //
-	Logger    *zap.Logger // nil = none
-	// TLS has the certificates for https peer URLs; nil: none, and the system's authorities.
+	PeerURLs  []string // this member's own, announced to peers; an etcd that lags behind answers to them
+	Handler   Handler
+	Logger    *zap.Logger
+	// TLS has the certificates for https peer URLs.
 	TLS *tlsconfig.Source
 	// Etcd3 decides about peers that run etcd 3; nil: none takes part.
 	Etcd3 Etcd3
 	// Network is nil except in tests.
 	Network host.Network
-	// DialTimeout bounds how long it takes to connect to a peer; 0 = 1 s.
+	// DialTimeout bounds how long it takes to connect to a peer.
 	DialTimeout time.Duration
 	// Election is the election timeout. The limits for a peer's answers grow with it.
 	Election time.Duration
-	// Silence is how long a peer may say nothing before it gets messages both ways; 0 = 500 ms. Of two that have to do with
+	// Silence is how long a peer may say nothing before it gets messages both ways. Of two that have to do with
 	// each other both speak at each heartbeat, and one that hears nothing for an election timeout gives the other up.
 	Silence time.Duration
 	// AwaitMembers is how long a request for a stream is held if its sender is not known here yet. A refused
@@ -75,54 +73,21 @@ type Config struct {
 	Broken func(id uint64)
 	// Left says that a peer has said goodbye, or has ended without the goodbye that it had promised.
 	// failure is the short, printable error that has stopped the peer, if its goodbye names one.
-	// Left may be nil, and must not block.
+	// Left must not block.
 	Left func(id uint64, crashed bool, failure string)
 	// Failure is called during Stop. It returns the error that peers are told, or "" for a clean stop.
-	// It may be nil, and must not block.
+	// It must not block.
 	Failure func() string
-	// Name returns what the log calls a peer. It may be nil, and must not block.
+	// Name returns what the log calls a peer. It must not block.
 	Name func(id uint64) string
-	// Connected says that a peer has opened its stream of messages. It may be nil, and must not block.
+	// Connected says that a peer has opened its stream of messages. It must not block.
 	Connected func(id uint64)
 	// Expelled says that a peer told us that this member was removed from the cluster. It comes once at most.
 	Expelled func(err error)
 	// Refused says that this member has refused a sender that was never its peer. urls are where
 	// the sender claims to be. otherFounding says that it has shown this cluster's ID with another mark.
-	// Refused may be nil, and must not block.
+	// Refused must not block.
 	Refused func(id uint64, urls []string, otherFounding bool)
-	// RoundTrip, which may be nil, is told the time of one to a peer: when it is connected, and twice a minute.
+	// RoundTrip receives a peer's round-trip time: when the peer is connected, and twice a minute.
 	RoundTrip func(id uint64, took time.Duration)
-}
-
-func (c *Config) check() error {
-	switch {
-	case c.MemberID == 0 || c.ClusterID == 0:
-		return errors.New("transport: no member id or no cluster id")
-	case c.Handler == nil:
-		return errors.New("transport: no handler")
-	case c.ReceiveSnapshot == nil || c.Broken == nil || c.Expelled == nil:
-		return errors.New("transport: a callback is missing")
-	}
-	if c.Connected == nil {
-		c.Connected = func(uint64) {}
-	}
-	if c.Left == nil {
-		c.Left = func(uint64, bool, string) {}
-	}
-	if c.Failure == nil {
-		c.Failure = func() string { return "" }
-	}
-	if c.Name == nil {
-		c.Name = hex
-	}
-	c.Logger = cmp.Or(c.Logger, zap.NewNop())
-	c.DialTimeout = cmp.Or(c.DialTimeout, time.Second)
-	c.Silence = cmp.Or(c.Silence, 500*time.Millisecond)
-	if c.TLS == nil {
-		var err error
-		if c.TLS, err = tlsconfig.Load(tlsconfig.Options{Port: "peer"}); err != nil {
-			return err
-		}
-	}
-	return nil
 }

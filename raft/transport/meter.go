@@ -56,9 +56,6 @@ func (b meteredBody) Read(p []byte) (int, error) {
 // timed returns the context for a request that a peer answers at once. It reports the time from
 // the request to the first byte of the answer, which leaves out connecting and TLS.
 func (t *Transport) timed(ctx context.Context, id uint64) context.Context {
-	if t.cfg.RoundTrip == nil {
-		return ctx
-	}
 	var sent atomic.Int64 // net/http writes and reads on two goroutines
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { sent.Store(int64(time.Since(epoch))) },

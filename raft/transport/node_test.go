@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -132,6 +133,28 @@ type receiveFunc func(ctx context.Context, m *raftpb.Message, r io.Reader) error
 // takeSnapshots says what the member does with a snapshot.
 func (n *node) takeSnapshots(f receiveFunc) { n.receiver.Store(&f) }
 
+// testConfig is that of a member without certificates, whose callbacks do nothing.
+func testConfig(id, cluster uint64, url string, h Handler) Config {
+	noCertificates, err := tlsconfig.Load(tlsconfig.Options{Port: "peer"})
+	if err != nil {
+		panic(err)
+	}
+	return Config{
+		MemberID: id, ClusterID: cluster, PeerURLs: []string{url}, Handler: h, Logger: zap.NewNop(), TLS: noCertificates,
+		DialTimeout: time.Second, Silence: 500 * time.Millisecond,
+
+		ReceiveSnapshot: func(context.Context, *raftpb.Message, io.Reader) error { return nil },
+		Broken:          func(uint64) {},
+		Left:            func(uint64, bool, string) {},
+		Failure:         func() string { return "" },
+		Name:            hex,
+		Connected:       func(uint64) {},
+		Expelled:        func(error) {},
+		Refused:         func(uint64, []string, bool) {},
+		RoundTrip:       func(uint64, time.Duration) {},
+	}
+}
+
 // startNode starts a member that knows the members 1 to 5, at an address or a free port.
 func startNode(t testing.TB, id uint64, address string) *node {
 	t.Helper()
@@ -161,15 +184,14 @@ func startSecured(t testing.TB, id, cluster uint64, address string, certificates
 	if certificates != nil {
 		n.url, listener = "https://"+listener.Addr().String(), tls.NewListener(listener, certificates.Server())
 	}
-	n.Transport, err = New(Config{
-		MemberID: id, ClusterID: cluster, PeerURLs: []string{n.url}, Handler: n.h, Logger: zap.New(core), TLS: certificates,
-		DialTimeout: testTimeout,
-		Broken:      func(id uint64) { n.broken <- id },
-		Expelled:    func(err error) { n.expelled <- err },
-		ReceiveSnapshot: func(ctx context.Context, m *raftpb.Message, r io.Reader) error {
-			return (*n.receiver.Load())(ctx, m, r)
-		},
-	})
+	cfg := testConfig(id, cluster, n.url, n.h)
+	cfg.Logger, cfg.TLS, cfg.DialTimeout = zap.New(core), cmp.Or(certificates, cfg.TLS), testTimeout
+	cfg.Broken = func(id uint64) { n.broken <- id }
+	cfg.Expelled = func(err error) { n.expelled <- err }
+	cfg.ReceiveSnapshot = func(ctx context.Context, m *raftpb.Message, r io.Reader) error {
+		return (*n.receiver.Load())(ctx, m, r)
+	}
+	n.Transport, err = New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

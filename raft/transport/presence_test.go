@@ -2,7 +2,6 @@ package transport
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,8 +14,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"go.etcd.io/raft/v3/raftpb"
 
 	"pando/test/harness/timing"
 )
@@ -40,11 +37,7 @@ func child() error {
 	if err != nil {
 		return err
 	}
-	member, err := New(Config{
-		MemberID: 2, ClusterID: testCluster, PeerURLs: []string{"http://" + listener.Addr().String()}, Handler: newHandler(1, 2, 3),
-		Broken: func(uint64) {}, Expelled: func(error) {},
-		ReceiveSnapshot: func(context.Context, *raftpb.Message, io.Reader) error { return nil },
-	})
+	member, err := New(testConfig(2, testCluster, "http://"+listener.Addr().String(), newHandler(1, 2, 3)))
 	if err != nil {
 		return err
 	}

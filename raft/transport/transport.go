@@ -61,8 +61,8 @@ type Transport struct {
 
 // New makes a transport that is not connected to anybody yet. The error names what is wrong with the configuration.
 func New(cfg Config) (*Transport, error) {
-	if err := cfg.check(); err != nil {
-		return nil, err
+	if cfg.MemberID == 0 || cfg.ClusterID == 0 {
+		return nil, errors.New("transport: no member id or no cluster id")
 	}
 	urls, err := types.NewURLs(cfg.PeerURLs)
 	if err != nil {

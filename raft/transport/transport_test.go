@@ -233,10 +233,7 @@ func TestStopLeavesNothing(t *testing.T) {
 	check()
 }
 
-func TestNewWantsAWholeConfig(t *testing.T) {
-	if _, err := New(Config{MemberID: 1, ClusterID: 1, Handler: newHandler()}); err == nil {
-		t.Error("a configuration without callbacks was taken")
-	}
+func TestNewWantsAnIDAndValidURLs(t *testing.T) {
 	n := startNode(t, 1, "127.0.0.1:0")
 	cfg := n.cfg
 	cfg.MemberID = 0

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
@@ -40,7 +41,10 @@ func serveTransport(t *testing.T, url string) *transport.Transport {
 	must.Succeed(t, err)
 	tr, err := transport.New(transport.Config{
 		MemberID: 1, ClusterID: 0xc, PeerURLs: []string{url}, Handler: sender{},
-		Broken: func(uint64) {}, Expelled: func(error) {},
+		Logger: zap.NewNop(), TLS: p.PeerTLS(), DialTimeout: time.Second, Silence: 500 * time.Millisecond,
+		Broken: func(uint64) {}, Expelled: func(error) {}, Connected: func(uint64) {},
+		Left: func(uint64, bool, string) {}, Refused: func(uint64, []string, bool) {}, RoundTrip: func(uint64, time.Duration) {},
+		Failure: func() string { return "" }, Name: func(uint64) string { return "peer" },
 		ReceiveSnapshot: func(context.Context, *raftpb.Message, io.Reader) error { return errors.ErrUnsupported },
 	})
 	must.Succeed(t, err)

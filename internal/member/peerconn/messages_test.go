@@ -16,7 +16,7 @@ import (
 func TestSoleVoterSendsNothingBeforeItsRollCall(t *testing.T) {
 	m, checked := inprocess.Start(t), make(chan struct{})
 	l := New(m.Member, founding.Load(fsys.OS, m.Config.DataDir, m.Log))
-	inprocess.Must(t, l.Start(Options{Checked: checked, Log: m.Log}))
+	inprocess.Must(t, l.Start(Options{Checked: checked, TLS: noCertificates(t), Log: m.Log}))
 	defer l.Stop()
 	sends := func() bool {
 		l.Send([]*raftpb.Message{{Type: raftpb.MsgApp.Enum(), To: new(uint64(2))}})

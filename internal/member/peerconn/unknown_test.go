@@ -9,6 +9,7 @@ import (
 
 	"pando/internal/host/fsys"
 	"pando/internal/member/founding"
+	"pando/internal/network/tlsconfig"
 	"pando/store"
 	"pando/test/harness/inprocess"
 )
@@ -17,11 +18,17 @@ type noEtcd3 struct{ Etcd3 }
 
 func (noEtcd3) Introduce(store.Member) {}
 
+func noCertificates(t *testing.T) *tlsconfig.Source {
+	source, err := tlsconfig.Load(tlsconfig.Options{Port: "peer"})
+	inprocess.Must(t, err)
+	return source
+}
+
 func TestUnknownSendersAreBounded(t *testing.T) {
 	m := inprocess.Serving(t)
 	l := New(m.Member, founding.Load(fsys.OS, m.Config.DataDir, m.Log))
 	l.Connect()
-	inprocess.Must(t, l.Start(Options{Etcd3: noEtcd3{}, Log: m.Log}))
+	inprocess.Must(t, l.Start(Options{Etcd3: noEtcd3{}, TLS: noCertificates(t), Log: m.Log}))
 	defer l.Stop()
 	const first, tooMany = 10, 10 + maxUnlisted
 	for id := uint64(first); id <= tooMany; id++ {
@@ -51,7 +58,7 @@ func TestJoinerOpensStreamsBeforeItsLogNamesTheOthers(t *testing.T) {
 	defer leader.Close()
 	l.Connect()
 	joined := []store.Member{{ID: 10, PeerURLs: []string{leader.URL}}}
-	inprocess.Must(t, l.Start(Options{Joined: joined, Log: m.Log}))
+	inprocess.Must(t, l.Start(Options{Joined: joined, TLS: noCertificates(t), Log: m.Log}))
 	defer l.Stop()
 	m.Await("a stream", streams.Load)
 }
