@@ -25,9 +25,7 @@ func (t *Transport) Announce(urls []string) { t.announced.Store(new(strings.Join
 
 // identify adds the headers by which a peer that does not know this member can admit it.
 func (t *Transport) identify(r *http.Request) {
-	if urls := t.announced.Load(); urls != nil {
-		r.Header.Set(urlsHeader, *urls)
-	}
+	r.Header.Set(urlsHeader, *t.announced.Load())
 	if mark := t.cfg.Handler.FoundingMark(); mark != "" {
 		r.Header.Set(markHeader, mark)
 	}

@@ -58,9 +58,6 @@ type dialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 // greetAfter asks again once a new connection stands. The process that has answered before it may
 // have ended, and another have taken its port.
 func (t *Transport) greetAfter(scheme string, dial dialFunc) dialFunc {
-	if dial == nil {
-		return nil
-	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {

@@ -32,7 +32,9 @@ func TestNothingReachesAProcessThatCameAfterTheGreeting(t *testing.T) {
 	defer peer.Close()
 	client := &http.Transport{DialContext: new(net.Dialer).DialContext}
 	defer client.CloseIdleConnections()
-	(&Transport{cfg: Config{Handler: newHandler(), Etcd3: new(replaced)}}).greetBefore(client)
+	transport := &Transport{cfg: Config{Handler: newHandler(), Etcd3: new(replaced)}}
+	transport.Announce(nil)
+	transport.greetBefore(client)
 	if _, err := (&http.Client{Transport: client}).Get(peer.URL + "/raft"); !errors.Is(err, errReplaced) {
 		t.Errorf("got %v, want %v", err, errReplaced)
 	}
