@@ -66,10 +66,7 @@ func (s *Source) Run(ctx context.Context, work func(context.Context)) bool {
 		work(ctx)
 	}()
 	<-ctx.Done()
-	select {
-	case <-ended:
-	case <-time.After(StopPatience):
-	}
+	wait.SleepUnless(context.WithoutCancel(ctx), StopPatience, ended)
 	s.using.Lock()
 	defer s.using.Unlock()
 	return wait.Closed(ended)
