@@ -67,12 +67,9 @@ func Writable(dir string) error {
 func barred(f FS, err error, first string, others []string) (dir, at string) {
 	dir = datadir.Absolute(first)
 	at = dir
-	var path *fs.PathError
-	var link *os.LinkError
-	switch {
-	case errors.As(err, &path):
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		at = datadir.Absolute(path.Path)
-	case errors.As(err, &link):
+	} else if link, ok := errors.AsType[*os.LinkError](err); ok {
 		at = filepath.Dir(datadir.Absolute(link.New))
 	}
 	for _, other := range others {
