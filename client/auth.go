@@ -72,17 +72,12 @@ type userChange struct {
 // Self returns the caller's own name and roles, which are empty while authentication is off. Any user
 // may ask. etcd and Pando before 1.8.0 respond with 404.
 func (c *Client) Self(ctx context.Context) (User, error) {
-	var self User
-	err := c.document(ctx, http.MethodGet, selfPath, nil, &self)
-	return self, err
+	return getDocument[User](ctx, c, selfPath)
 }
 
 // Users lists the names.
 func (c *Client) Users(ctx context.Context) ([]string, error) {
-	var list struct {
-		Users []User `json:"users"`
-	}
-	err := c.document(ctx, http.MethodGet, usersPath, nil, &list)
+	list, err := getDocument[struct{ Users []User }](ctx, c, usersPath)
 	names := make([]string, 0, len(list.Users))
 	for _, u := range list.Users {
 		names = append(names, u.Name)
@@ -93,9 +88,7 @@ func (c *Client) Users(ctx context.Context) ([]string, error) {
 // User is one of them. roles=names asks Pando for the names alone: a user with a role that is gone can be
 // shown, too. etcd ignores it.
 func (c *Client) User(ctx context.Context, name string) (User, error) {
-	var u User
-	err := c.document(ctx, http.MethodGet, usersPath+"/"+url.PathEscape(name)+"?roles=names", nil, &u)
-	return u, err
+	return getDocument[User](ctx, c, usersPath+"/"+url.PathEscape(name)+"?roles=names")
 }
 
 // AddUser makes a user. Where there is one of that name it has the new password afterwards.
@@ -129,10 +122,7 @@ func (c *Client) RemoveUser(ctx context.Context, name string) error {
 
 // Roles lists the names.
 func (c *Client) Roles(ctx context.Context) ([]string, error) {
-	var list struct {
-		Roles []Role `json:"roles"`
-	}
-	err := c.document(ctx, http.MethodGet, rolesPath, nil, &list)
+	list, err := getDocument[struct{ Roles []Role }](ctx, c, rolesPath)
 	names := make([]string, 0, len(list.Roles))
 	for _, r := range list.Roles {
 		names = append(names, r.Role)
@@ -142,9 +132,7 @@ func (c *Client) Roles(ctx context.Context) ([]string, error) {
 
 // Role is one of them.
 func (c *Client) Role(ctx context.Context, name string) (Role, error) {
-	var r Role
-	err := c.document(ctx, http.MethodGet, rolesPath+"/"+url.PathEscape(name), nil, &r)
-	return r, err
+	return getDocument[Role](ctx, c, rolesPath+"/"+url.PathEscape(name))
 }
 
 // roleChange is what a PUT of a role sends.
@@ -190,8 +178,7 @@ func (c *Client) DisableAuth(ctx context.Context) error {
 
 // AuthEnabled reports whether authentication is on. It needs no password.
 func (c *Client) AuthEnabled(ctx context.Context) (bool, error) {
-	var status struct{ Enabled bool }
-	err := c.document(ctx, http.MethodGet, enablePath, nil, &status)
+	status, err := getDocument[struct{ Enabled bool }](ctx, c, enablePath)
 	return status.Enabled, err
 }
 

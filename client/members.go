@@ -30,10 +30,7 @@ type Member struct {
 
 // Members lists the cluster, by ID.
 func (c *Client) Members(ctx context.Context) ([]Member, error) {
-	var list struct {
-		Members []Member `json:"members"`
-	}
-	err := c.document(ctx, http.MethodGet, membersPath, nil, &list)
+	list, err := getDocument[struct{ Members []Member }](ctx, c, membersPath)
 	return list.Members, err
 }
 
@@ -60,9 +57,7 @@ func (c *Client) clusterIDAt(ctx context.Context, path string) (string, error) {
 
 // Leader is the member that leads. It fails with status 503 during an election.
 func (c *Client) Leader(ctx context.Context) (Member, error) {
-	var m Member
-	err := c.document(ctx, http.MethodGet, membersPath+"/leader", nil, &m)
-	return m, err
+	return getDocument[Member](ctx, c, membersPath+"/leader")
 }
 
 type peerURLs struct {
@@ -130,6 +125,12 @@ func (c *Client) setSpares(spares []*identity.Spare, login *url.Userinfo) {
 			c.endpoints, c.spares[s.URL] = append(c.endpoints, s.URL), target{s.URL, login, s}
 		}
 	}
+}
+
+// getDocument reads the JSON document at a path.
+func getDocument[T any](ctx context.Context, c *Client, path string) (value T, err error) {
+	err = c.document(ctx, http.MethodGet, path, nil, &value)
+	return value, err
 }
 
 // document sends one JSON document and reads another. Either may be nil.
