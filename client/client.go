@@ -220,6 +220,7 @@ type reply struct {
 	cancel   context.CancelCauseFunc
 	wrote    bool // the request was a write
 	verdict  endpoint.Verdict
+	refusal  []byte // the body, once readError has read it
 }
 
 func (r *reply) Read(p []byte) (int, error) { return r.Body.Read(p) }
@@ -346,7 +347,8 @@ func (c *Client) try(ctx context.Context, to target, r request) (_ *reply, sent 
 	if !r.watch || !succeeded(resp.StatusCode) {
 		resp.Body = impatientBody{resp.Body, max(c.maxSilence(), r.patience), cancel}
 	}
-	response := &reply{resp, to.url, to.login, cancel, !r.safe(), c.judge(r, resp)}
+	response := &reply{Response: resp, endpoint: to.url, login: to.login, cancel: cancel}
+	response.wrote, response.verdict = !r.safe(), c.judge(r, resp)
 	if err := r.checkSender(response); err != nil {
 		_ = response.Close() // nothing more is read
 		to.spare.Failed()

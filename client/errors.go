@@ -122,6 +122,7 @@ func readRefusal(r *reply) error {
 	if err != nil {
 		return err
 	}
+	r.refusal = body
 	e := &Error{}
 	if json.Unmarshal(body, e) != nil || e.Message == "" {
 		e = &Error{Message: strings.TrimSpace(string(body))}

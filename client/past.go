@@ -1,13 +1,11 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -157,20 +155,12 @@ func (c *Client) isDefault(endpoint target) bool {
 }
 
 func decodePast(resp *reply, answer any) error {
-	if succeeded(resp.StatusCode) {
-		return resp.decode(answer)
-	}
-	var body bytes.Buffer
-	resp.Body = struct {
-		io.Reader
-		io.Closer
-	}{io.TeeReader(resp.Body, &body), resp.Body}
-	err := readError(resp)
+	err := resp.decode(answer)
 	refused, ok := errors.AsType[*Error](err)
 	switch {
 	case !ok:
 	case refused.Code == CodeKeyNotFound, refused.Code == CodeNotDir:
-		_ = json.Unmarshal(body.Bytes(), answer) // readError has decoded it
+		_ = json.Unmarshal(resp.refusal, answer) // readError has decoded it
 	case refused.Status == http.StatusNotFound && !strings.Contains(refused.Message, "the v2 API is off"):
 		return fmt.Errorf("%s: %w", urls.WithoutPassword(resp.endpoint), ErrNoPast)
 	}
