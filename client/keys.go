@@ -143,15 +143,9 @@ func (c *Client) Set(ctx context.Context, key, value string, o SetOptions) (*Res
 	case !o.Dir:
 		form.Set("value", value)
 	}
-	query := conditions(o.PrevValue, o.PrevIndex)
-	switch o.Exist {
-	case Absent:
-		query.Set("prevExist", "false")
-	case Present:
-		query.Set("prevExist", "true")
-	}
-	if o.Dir {
-		query.Set("dir", "true")
+	query := writeQuery(o.Dir, o.PrevValue, o.PrevIndex)
+	if o.Exist != Whatever {
+		query.Set("prevExist", strconv.FormatBool(o.Exist == Present))
 	}
 	r := request{method: http.MethodPut, path: keyPath(key), query: query, body: encodeForm(form), contentType: formType}
 	if len(r.body) > maxForm {
@@ -231,10 +225,7 @@ type DeleteOptions struct {
 // Delete removes a key or a directory. A recursive Delete refuses a key that has the element "..",
 // or whose last element is ".", and sends nothing.
 func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (*Response, error) {
-	query := conditions(o.PrevValue, o.PrevIndex)
-	if o.Dir {
-		query.Set("dir", "true")
-	}
+	query := writeQuery(o.Dir, o.PrevValue, o.PrevIndex)
 	if o.Recursive {
 		if err := endpoint.CheckRecursiveDelete(key); err != nil {
 			return nil, refuse(err.Error())
@@ -244,8 +235,12 @@ func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (*Resp
 	return c.key(ctx, request{method: http.MethodDelete, path: keyPath(key), query: query})
 }
 
-func conditions(prevValue string, prevIndex uint64) url.Values {
+// writeQuery returns the parameters that Set and Delete share.
+func writeQuery(dir bool, prevValue string, prevIndex uint64) url.Values {
 	query := url.Values{}
+	if dir {
+		query.Set("dir", "true")
+	}
 	if prevValue != "" {
 		query.Set("prevValue", prevValue)
 	}
