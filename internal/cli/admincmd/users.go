@@ -209,10 +209,15 @@ func changeRights(f *flags.Set, change accountChange[rights]) session.Action {
 	both := f.Bool("readwrite", false, "To read and to write.")
 	f.Alias("readwrite", "rw")
 	return func(ctx context.Context, s *session.Session, words []string) error {
-		asked, err := rightsOf(s.V3, *pattern, *read, *write, *both)
-		if err != nil {
-			return exit.Usage(err.Error())
+		switch clean := endpoint.CleanKey(*pattern); {
+		case *pattern == "":
+			return exit.Usage("No path specified; please use `-path`")
+		case clean != *pattern && !s.V3:
+			return exit.Usage("Not canonical path; please use `-path=" + clean + "`")
+		case !flags.ExactlyOne(*read, *write, *both):
+			return exit.Usage("Please specify exactly one of -read, -write or -readwrite")
 		}
+		asked := rights{*pattern, *read || *both, *write || *both}
 		return OnRole(func(ctx context.Context, s *session.Session, c account.Registry, name string) error {
 			return change(ctx, s, c, name, asked)
 		})(ctx, s, words)
@@ -223,19 +228,6 @@ func changeRights(f *flags.Set, change accountChange[rights]) session.Action {
 type rights struct {
 	pattern     string
 	read, write bool
-}
-
-func rightsOf(v3 bool, pattern string, read, write, both bool) (rights, error) {
-	if pattern == "" {
-		return rights{}, errors.New("No path specified; please use `-path`")
-	}
-	if clean := endpoint.CleanKey(pattern); clean != pattern && !v3 {
-		return rights{}, fmt.Errorf("Not canonical path; please use `-path=%s`", clean)
-	}
-	if !flags.ExactlyOne(read, write, both) {
-		return rights{}, errors.New("Please specify exactly one of -read, -write or -readwrite")
-	}
-	return rights{pattern, read || both, write || both}, nil
 }
 
 // to returns the same rights to some patterns.
