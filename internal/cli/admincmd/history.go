@@ -56,25 +56,20 @@ func History(f *flags.Set) session.Action {
 	}
 }
 
-// sinceFlag declares --since, whose value is a result of sinceParameter. about begins the flag's help.
+// sinceFlag declares --since, whose value has the form of HistoryOptions.Since. A duration stays one,
+// so that the clock of this machine does not count. about begins the flag's help.
 func sinceFlag(f *flags.Set, about string) *string {
 	var since string
 	about += " since a `time`: 1h, 2d, 15:04, 2026-01-31 or 2026-01-31T15:04:05Z."
-	f.Func("since", about, func(text string) (err error) {
-		since, err = sinceParameter(text, time.Now())
-		return err
+	f.Func("since", about, func(text string) error {
+		m, err := undo.ParseMoment(text, time.Now())
+		if err != nil || m.Index != nil {
+			return errors.New(`must be a while such as 1h or 2d, or a time such as 21:30 or "2026-12-25 21:30"`)
+		}
+		since = undo.SinceOf(m)
+		return nil
 	})
 	return &since
-}
-
-// sinceParameter turns what people write for a time into HistoryOptions.Since. A duration stays one,
-// so that the clock of this machine does not count.
-func sinceParameter(text string, now time.Time) (string, error) {
-	m, err := undo.ParseMoment(text, now)
-	if err != nil || m.Index != nil {
-		return "", errors.New(`must be a while such as 1h or 2d, or a time such as 21:30 or "2026-12-25 21:30"`)
-	}
-	return undo.SinceOf(m), nil
 }
 
 // historyTable prints the changes as they come, and then the refusals. Equal refusals share a row,

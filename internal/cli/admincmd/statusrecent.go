@@ -46,7 +46,7 @@ func printWarnings(con *console.Console, list audit.Warnings, since string) bool
 	return true
 }
 
-// describeSince takes a result of sinceParameter, or "" for briefSpan.
+// describeSince takes the value of sinceFlag, or "" for briefSpan.
 func describeSince(since string) string {
 	if at, err := time.Parse(time.RFC3339, since); err == nil {
 		return "Since " + timeOfDay(at, time.Now())
