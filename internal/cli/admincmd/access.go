@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"os"
 	"strconv"
@@ -41,7 +40,7 @@ func AuthWho(ctx context.Context, s *session.Session, words []string) error {
 // etcd 3.4 and later lack that route by default.
 func connectForAccess(ctx context.Context, s *session.Session) (*client.Client, error) {
 	c, err := s.Connect(ctx)
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusNotFound {
+	if isNotFound(err) {
 		return c, nil
 	}
 	return c, err

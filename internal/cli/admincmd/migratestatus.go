@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -90,11 +89,10 @@ func askPando(ctx context.Context, c *client.Client,
 			return none, err
 		}
 		state, err := send(c, ctx)
-		refused, _ := errors.AsType[*client.Error](err)
 		switch {
 		case err == nil:
 			return state, c.SetEndpoints(slices.Concat(all[i:], all[:i]))
-		case refused != nil && refused.Status == http.StatusNotFound:
+		case isNotFound(err):
 			failed = fmt.Errorf("%s does not run Pando 1.1 or later: give --endpoints a member that does, or see `pando migrate check`", endpoint)
 		case !v3conn.Unavailable(err):
 			return none, err
