@@ -43,7 +43,7 @@ func MigrateStatus(ctx context.Context, s *session.Session, _ []string) error {
 	if ctx.Err() != nil && !errors.Is(context.Cause(ctx), session.ErrTotalTimeout) {
 		return ctx.Err() // the user has interrupted the command
 	}
-	err = s.Format.Print(s.Out, m, func() error { return printMove(s.Console, m) })
+	err = s.Show(m, func() { printMove(s.Console, m) })
 	if err == nil && m.differs() {
 		return &exit.Error{Status: exit.StatusUnhealthy}
 	}
@@ -64,7 +64,7 @@ func MigrateFinish(ctx context.Context, s *session.Session, _ []string) error {
 	for _, member := range state.Members {
 		m.judgeMember(member, migrate.Condition{})
 	}
-	return s.Format.Print(s.Out, m, func() error { return printMove(s.Console, m) })
+	return s.Show(m, func() { printMove(s.Console, m) })
 }
 
 // findPando returns a client whose first endpoint runs Pando, and that member's view of the move.
@@ -103,10 +103,8 @@ func askPando(ctx context.Context, c *client.Client,
 	return none, failed
 }
 
-func printMove(con *console.Console, m move) error {
-	if err := printPrograms(con, m.Migration); err != nil {
-		return err
-	}
+func printMove(con *console.Console, m move) {
+	printPrograms(con, m.Migration)
 	if at := m.Hashes.AgreedAt; !at.IsZero() {
 		fmt.Fprintf(con.Out, "The v3 keys last agreed with etcd's at %s, revision %d.\n", at.Format(time.RFC3339), m.Hashes.Revision)
 	}
@@ -127,10 +125,9 @@ func printMove(con *console.Console, m move) error {
 	default:
 		fmt.Fprintln(con.Out, "No live move from etcd 3 is under way. Any earlier move is finished.")
 	}
-	return nil
 }
 
-func printPrograms(con *console.Console, m client.Migration) error {
+func printPrograms(con *console.Console, m client.Migration) {
 	table := tabwriter.NewWriter(con.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ID\tNAME\tROLE\tRUNS")
 	for _, member := range m.Members {
@@ -145,7 +142,7 @@ func printPrograms(con *console.Console, m client.Migration) error {
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", member.ID, member.Name, role, runs)
 	}
-	return table.Flush()
+	_ = table.Flush() // Show returns the error of a write
 }
 
 func printComparison(con *console.Console, c migrate.Comparison) {
