@@ -129,12 +129,10 @@ func judgeEtcd3(f Facts, r *Report) {
 	case len(f.Members) == 1:
 		r.Move, r.Next = Live, nextRestart
 		return
-	case f.Running && old:
+	case f.Running && old, strings.HasPrefix(f.ClusterVersion, "3.3."): // in 3.3 the patch level does not matter
 		r.Move, r.Next = Live, nextExchange
 	case f.Running:
 		r.Move, r.Next = Live, nextExchange+orLearner
-	case strings.HasPrefix(f.ClusterVersion, "3.3."): // the patch level does not matter
-		r.Move, r.Next = Live, nextExchange
 	case f.V3Auth:
 		r.Move, r.Next = Live, nextAsk
 		r.Reasons = append(r.Reasons, "only if every member runs at least etcd 3.4.44 or 3.5.30, because v3 authentication is on")
