@@ -21,11 +21,7 @@ func printResponse(con *console.Console, r *client.Response) error {
 		if con.V3 {
 			r = &client.Response{Action: r.Action, Node: v3file.Encodable(r.Node), PrevNode: v3file.Encodable(r.PrevNode)}
 		}
-		text, err := json.Marshal(r)
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(con.Out, "%s\n", text)
+		return json.NewEncoder(con.Out).Encode(r)
 	default: // etcd's client finds out when the request has been carried out
 		fmt.Fprintln(con.Err, "Unsupported output format:", con.Format)
 	}
