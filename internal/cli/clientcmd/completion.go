@@ -52,14 +52,10 @@ complete -c NAME -f -a '(__NAME_complete)'
 }
 
 func completion(_ context.Context, s *session.Session, words []string) error {
-	script := ""
-	if len(words) == 1 {
-		script = completions[words[0]]
-	}
-	if script == "" {
+	if len(words) != 1 || completions[words[0]] == "" {
 		return exit.Usage("Error:  the name of a shell is required: bash, zsh or fish")
 	}
-	fmt.Fprint(s.Out, strings.ReplaceAll(script, "NAME", s.Program()))
+	fmt.Fprint(s.Out, strings.ReplaceAll(completions[words[0]], "NAME", s.Program()))
 	return nil
 }
 
