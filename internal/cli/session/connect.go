@@ -208,9 +208,7 @@ func lookUp(domain, suffix string, insecure bool) ([]string, error) {
 			continue
 		}
 		_, records, err := net.LookupSRV(service.name+suffix, "tcp", domain)
-		if err != nil {
-			failures = append(failures, err)
-		}
+		failures = append(failures, err) // Join drops a nil
 		for _, r := range records {
 			host := net.JoinHostPort(strings.TrimSuffix(r.Target, "."), strconv.Itoa(int(r.Port)))
 			found = append(found, service.scheme+"://"+host)
