@@ -69,8 +69,7 @@ func (r Roster) Health(ctx context.Context, m client.Member, url string) (client
 	if err != nil {
 		return client.Health{}, err
 	}
-	h, err := c.Health(ctx)
-	return h, reason(err)
+	return askHealth(ctx, c)
 }
 
 // HealthAt asks the server at one URL whether it is healthy.
@@ -79,14 +78,14 @@ func (s *Session) HealthAt(ctx context.Context, url string) (client.Health, erro
 	if err != nil {
 		return client.Health{}, err
 	}
-	h, err := c.Health(ctx)
-	return h, reason(err)
+	return askHealth(ctx, c)
 }
 
-// reason is why a single endpoint gave no answer.
-func reason(err error) error {
+// askHealth asks the client of a single endpoint. After an outage, the error is that endpoint's own.
+func askHealth(ctx context.Context, c *client.Client) (client.Health, error) {
+	h, err := c.Health(ctx)
 	if none, ok := errors.AsType[*client.UnavailableError](err); ok && len(none.Failures) == 1 {
-		return none.Failures[0]
+		return h, none.Failures[0]
 	}
-	return err
+	return h, err
 }
