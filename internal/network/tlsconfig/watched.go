@@ -31,30 +31,22 @@ type watched[T any] struct {
 
 	stale atomic.Bool // the files have changed, and cannot be used
 
-	mu     sync.Mutex
-	stamps []stamp // of what was read last
-	seen   string  // digests of it, or the error
+	mu       sync.Mutex
+	stamps   []fs.FileInfo // of what was read last; nil for a missing file
+	lookedAt time.Time     // when the stamps were taken
+	seen     string        // digests of what was read, or the error
 }
 
-// stamp is what stat tells of a file.
-type stamp struct {
-	info fs.FileInfo // nil if there is none
-	at   time.Time   // when it was asked
-}
-
-// same reports whether the file can have changed between two stamps, the first of which is s.
-func (s stamp) same(later stamp) bool {
-	if s.info == nil || later.info == nil {
-		return false
-	}
-	return os.SameFile(s.info, later.info) && s.info.Size() == later.info.Size() && s.info.ModTime().Equal(later.info.ModTime()) &&
-		s.at.Sub(s.info.ModTime()) > settled
+// same reports whether a file cannot have changed since its last stamp.
+func (w *watched[T]) same(last, now fs.FileInfo) bool {
+	return os.SameFile(last, now) && last.Size() == now.Size() && last.ModTime().Equal(now.ModTime()) &&
+		w.lookedAt.Sub(last.ModTime()) > settled
 }
 
 // load makes the first value, before anybody else has w.
 func (w *watched[T]) load() error {
 	now := time.Now()
-	w.stamps = w.stat(now)
+	w.stamps, w.lookedAt = w.stat(), now
 	value, seen, err := w.read()
 	if err != nil {
 		return err
@@ -89,11 +81,11 @@ func (w *watched[T]) isStale() bool {
 
 // look wants the lock held.
 func (w *watched[T]) look(now time.Time) {
-	stamps := w.stat(now)
-	if slices.EqualFunc(w.stamps, stamps, stamp.same) {
+	stamps := w.stat()
+	if slices.EqualFunc(w.stamps, stamps, w.same) {
 		return
 	}
-	w.stamps = stamps // taken before the files are read: what changes meanwhile is found the next time
+	w.stamps, w.lookedAt = stamps, now // taken before the files are read: what changes meanwhile is found the next time
 	value, seen, err := w.read()
 	if seen == w.seen {
 		return
@@ -106,11 +98,10 @@ func (w *watched[T]) look(now time.Time) {
 	w.changed(value, err)
 }
 
-func (w *watched[T]) stat(now time.Time) []stamp {
-	all := make([]stamp, len(w.files))
+func (w *watched[T]) stat() []fs.FileInfo {
+	all := make([]fs.FileInfo, len(w.files))
 	for i, f := range w.files {
-		all[i].at = now
-		all[i].info, _ = os.Stat(f.path) // nil after an error, which read reports
+		all[i], _ = os.Stat(f.path) // nil after an error, which read reports
 	}
 	return all
 }
