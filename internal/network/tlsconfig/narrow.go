@@ -130,13 +130,10 @@ func (s *Source) loadRevoked() error {
 			}
 			return all, err
 		},
-		changed: func(r *revoked, err error) {
-			if err != nil {
-				s.log.Warn("the new revocation list of the "+s.o.Port+" port cannot be used, the old one stays", zap.Error(err))
-				return
-			}
+		changed: func(r *revoked) {
 			s.log.Info("a new revocation list of the "+s.o.Port+" port is in use from now on", zap.String("file", f.path), zap.Int("revoked", len(*r)))
 		},
+		log: s.log, unusable: "the new revocation list of the " + s.o.Port + " port cannot be used, the old one stays",
 	}
 	return s.revoked.load()
 }

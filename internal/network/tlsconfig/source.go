@@ -175,11 +175,7 @@ func (s *Source) watchPair(of string, cert, key file) *watched[tls.Certificate] 
 	return &watched[tls.Certificate]{
 		files: []file{cert, key},
 		parse: func(contents [][]byte) (*tls.Certificate, error) { return parsePair(cert, key, contents) },
-		changed: func(pair *tls.Certificate, err error) {
-			if err != nil {
-				s.log.Warn("the new certificate of "+of+" cannot be used, the old one stays", zap.Error(err))
-				return
-			}
+		changed: func(pair *tls.Certificate) {
 			s.log.Info("a new certificate of "+of+" is used from now on", zap.String("file", cert.path),
 				zap.Stringer("subject", pair.Leaf.Subject), zap.Time("expires", pair.Leaf.NotAfter))
 			switch cert.path {
@@ -189,6 +185,7 @@ func (s *Source) watchPair(of string, cert, key file) *watched[tls.Certificate] 
 				s.remarkOwn(pair.Leaf)
 			}
 		},
+		log: s.log, unusable: "the new certificate of " + of + " cannot be used, the old one stays",
 	}
 }
 
@@ -206,13 +203,10 @@ func (s *Source) loadPool() error {
 	s.pool = &watched[pool]{
 		files: files,
 		parse: func(contents [][]byte) (*pool, error) { return parsePool(files, contents) },
-		changed: func(_ *pool, err error) {
-			if err != nil {
-				s.log.Warn("the new CAs of the "+s.o.Port+" port cannot be used, the old ones stay", zap.Error(err))
-				return
-			}
+		changed: func(*pool) {
 			s.log.Info("new CAs of the "+s.o.Port+" port are trusted from now on", zap.Strings("files", paths))
 		},
+		log: s.log, unusable: "the new CAs of the " + s.o.Port + " port cannot be used, the old ones stay",
 	}
 	return s.pool.load()
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"go.uber.org/zap"
 )
 
 const (
@@ -23,8 +25,10 @@ const (
 type watched[T any] struct {
 	files []file
 	parse func(contents [][]byte) (*T, error)
-	// changed hears of each new content once: the value made from it, or why there is none.
-	changed func(*T, error)
+	// Each new content is reported once: changed gets its value, or log gets the warning unusable.
+	changed  func(*T)
+	log      *zap.Logger
+	unusable string
 
 	value atomic.Pointer[T]
 	next  atomic.Int64 // Unix nanoseconds until which nobody looks
@@ -92,10 +96,12 @@ func (w *watched[T]) look(now time.Time) {
 	}
 	w.seen = seen
 	w.stale.Store(err != nil)
-	if err == nil {
-		w.value.Store(value)
+	if err != nil {
+		w.log.Warn(w.unusable, zap.Error(err))
+		return
 	}
-	w.changed(value, err)
+	w.value.Store(value)
+	w.changed(value)
 }
 
 func (w *watched[T]) stat() []fs.FileInfo {
