@@ -50,16 +50,12 @@ func parsePair(cert, key file, contents [][]byte) (*tls.Certificate, error) {
 
 // checkKey refuses a key with which no handshake would succeed.
 func checkKey(f file, key crypto.PrivateKey) error {
-	signer, ok := key.(crypto.Signer)
-	if !ok {
-		return f.wrong("cannot sign")
-	}
-	if public, ok := signer.Public().(*ecdsa.PublicKey); ok && public.Curve == elliptic.P224() {
+	if key, ok := key.(*ecdsa.PrivateKey); ok && key.Curve == elliptic.P224() {
 		return f.wrong("is an ECDSA key with P-224, which TLS does not have: make one with P-256")
 	}
-	if _, ok := signer.Public().(*rsa.PublicKey); ok {
+	if key, ok := key.(*rsa.PrivateKey); ok {
 		digest := sha256.Sum256(nil)
-		if _, err := signer.Sign(rand.Reader, digest[:], crypto.SHA256); err != nil {
+		if _, err := key.Sign(rand.Reader, digest[:], crypto.SHA256); err != nil {
 			return f.wrong("cannot be used: %w. Make an RSA key of 2048 bits or more", err)
 		}
 	}
