@@ -49,10 +49,7 @@ func throughSocket(r *http.Request) *http.Request {
 
 func dialSocket(ctx context.Context, _, address string) (net.Conn, error) {
 	host, _, _ := strings.Cut(address, ":")
-	file, err := hex.DecodeString(host)
-	if err != nil {
-		return nil, err
-	}
+	file, _ := hex.DecodeString(host) // throughSocket has encoded it
 	return new(net.Dialer).DialContext(ctx, "unix", string(file))
 }
 

@@ -58,10 +58,7 @@ func (s *Source) dialTLS(connect Dial, protocols []string) Dial {
 		}
 		config := s.Client()
 		config.NextProtos = protocols
-		if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
-			_ = plain.Close()
-			return nil, err
-		}
+		config.ServerName, _, _ = net.SplitHostPort(address) // connect has accepted the address
 		ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 		defer cancel()
 		conn := tls.Client(plain, config)
