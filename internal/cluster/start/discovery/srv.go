@@ -90,8 +90,9 @@ func (s *srv) ask(ctx context.Context, service, scheme string) error {
 		return fmt.Errorf("error querying DNS SRV records for _%s: %w", service, err)
 	}
 	for _, r := range records {
-		host := net.JoinHostPort(strings.TrimSuffix(r.Target, "."), strconv.Itoa(int(r.Port)))
-		addresses, err := resolve(ctx, host)
+		target, port := strings.TrimSuffix(r.Target, "."), strconv.Itoa(int(r.Port))
+		host := net.JoinHostPort(target, port)
+		addresses, err := resolve(ctx, target, port)
 		if err != nil {
 			s.leaveOut(host, err)
 			continue
@@ -131,7 +132,7 @@ func resolveURLs(ctx context.Context, list []string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		addresses, err := resolve(ctx, u.Host)
+		addresses, err := resolve(ctx, u.Hostname(), u.Port())
 		if err != nil {
 			return nil, err
 		}
@@ -141,11 +142,7 @@ func resolveURLs(ctx context.Context, list []string) ([]string, error) {
 }
 
 // resolve returns all addresses of host:port.
-func resolve(ctx context.Context, hostPort string) ([]string, error) {
-	host, port, err := net.SplitHostPort(hostPort)
-	if err != nil {
-		return nil, err
-	}
+func resolve(ctx context.Context, host, port string) ([]string, error) {
 	all, err := urls.Resolve(ctx, host)
 	for i, ip := range all {
 		all[i] = net.JoinHostPort(ip, port)
