@@ -223,22 +223,19 @@ func (e *Etcd3) refusal(m store.Member, p Program) error {
 	return nil
 }
 
-// lax returns the members that run, or may run, an etcd that fails ChecksRights.
-func (e *Etcd3) lax() (names []string) {
+// RightsDiffer returns ErrRights if v3 authentication is not safe with the present members: some
+// member runs, or may run, an etcd that fails ChecksRights.
+func (e *Etcd3) RightsDiffer() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	var names []string
 	for _, m := range e.o.Cluster.Store.View().Members() {
 		p, answered := e.programs[m.ID]
 		if answered && p.IsEtcd3() && !ChecksRights(p.Server) || !answered && compat.IsEtcd(m) {
 			names = append(names, describe(m))
 		}
 	}
-	return names
-}
-
-// RightsDiffer returns ErrRights if v3 authentication is not safe with the present members.
-func (e *Etcd3) RightsDiffer() error {
-	if names := e.lax(); e.Version() != "" && len(names) > 0 {
+	if e.Version() != "" && len(names) > 0 {
 		return fmt.Errorf("%w (members %v)", ErrRights, names)
 	}
 	return nil
