@@ -19,7 +19,9 @@ import (
 )
 
 func reporterOf(t *testing.T, m *inprocess.Member) *Reporter {
-	checker := consistency.New(consistency.Options{DataDir: m.Config.DataDir, Election: time.Millisecond, Logger: m.Log})
+	checker := consistency.New(consistency.Options{
+		DataDir: m.Config.DataDir, Election: time.Millisecond, Logger: m.Log, Damage: func() error { return nil },
+	})
 	t.Cleanup(checker.Close)
 	return New(Sources{
 		Member: m.Member, Links: peerconn.New(m.Member, nil), Peers: m.Peers, Checker: checker,

@@ -39,7 +39,7 @@ type Options struct {
 	Election time.Duration // the election timeout, by which all patience is measured
 	DataDir  string
 	Forget   bool         // drop the stored findings: the operator has chosen this member's data
-	Damage   func() error // what is known to be wrong with the v3 database; may be nil
+	Damage   func() error // what is known to be wrong with the v3 database
 	Logger   *zap.Logger
 }
 
@@ -90,9 +90,6 @@ type progress struct {
 
 // New returns a Checker in which nothing runs yet.
 func New(o Options) *Checker {
-	if o.Damage == nil {
-		o.Damage = func() error { return nil }
-	}
 	c := &Checker{options: o, changed: make(chan struct{}), requested: make(chan struct{}, 1), abandon: func() {}}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.progress.endedAt = time.Now()

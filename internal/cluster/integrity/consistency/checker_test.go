@@ -52,7 +52,10 @@ func newRig(t *testing.T, values ...string) *rig {
 		}
 		put("/1/k", value)
 		s.Publish(0, 0)
-		c := New(Options{AtStart: true, Every: time.Minute, Election: time.Second, DataDir: dir, Logger: zap.NewNop()})
+		c := New(Options{
+			AtStart: true, Every: time.Minute, Election: time.Second, DataDir: dir, Logger: zap.NewNop(),
+			Damage: func() error { return nil },
+		})
 		r.members = append(r.members, &member{r, c, uint64(i + 1), s, value, nil})
 	}
 	for _, m := range r.members {
