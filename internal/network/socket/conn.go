@@ -119,11 +119,9 @@ func (c *Conn) Write(p []byte) (int, error) {
 
 // failure is the error that net.TCPConn would have returned.
 func (c *Conn) failure(what string, err error, failed syscall.Errno) error {
-	var waiting *net.OpError
-	switch {
-	case errors.As(err, &waiting):
+	if waiting, ok := errors.AsType[*net.OpError](err); ok {
 		err = waiting.Err
-	case err == nil:
+	} else if err == nil {
 		err = os.NewSyscallError(what, failed)
 	}
 	return &net.OpError{Op: what, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
