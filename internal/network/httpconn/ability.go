@@ -81,6 +81,14 @@ type ParkingWriter interface {
 	ParkUnanswered(write func(http.ResponseWriter) (done bool), end func())
 }
 
+// YieldingWriter is a parked response that shares a worker with other responses. Package httpserver
+// implements it.
+type YieldingWriter interface {
+	// Yields is called by the write function before each message, with the message's size. If it reports
+	// true, other responses go first: write returns false at once, and is called again without a wake.
+	Yields(size int) bool
+}
+
 // ChunkingWriter is an http.ResponseWriter that can make one chunk of several writes, as those of
 // package httpserver. Each other write is a chunk of its own.
 type ChunkingWriter interface{ BeginChunk(size int) }
