@@ -29,11 +29,8 @@ type Console struct {
 // New returns a console that writes to two files, each of which may be a terminal.
 func New(stdout, stderr *os.File, etcdctl bool) *Console {
 	out, errOut := guarded(stdout), guarded(stderr)
-	c := &Console{Out: bufio.NewWriter(out), Err: redactor{errOut}, Etcdctl: etcdctl}
+	c := &Console{Out: bufio.NewWriter(out), Err: messageWriter{errOut}, Etcdctl: etcdctl}
 	c.errTerminal, _ = errOut.(*terminal)
-	if c.ErrIsTerminal() {
-		c.Err = indenter{c.Err}
-	}
 	c.terminal, c.Escaped = out.(*terminal)
 	return c
 }

@@ -70,24 +70,20 @@ func (c *Console) Verbatim(print func()) {
 	print()
 }
 
-// redactor is standard error. It hides the passwords of URLs, and takes each write for a whole message.
-type redactor struct{ to io.Writer }
-
-// Write implements io.Writer.
-func (r redactor) Write(p []byte) (int, error) {
-	_, err := r.to.Write(urls.WithoutPasswords(p))
-	return len(p), err
-}
-
-// indenter is standard error on a terminal. It indents the later lines of each message, so that no
-// key's name in a note, a warning or an error can pass for a message of its own.
-type indenter struct{ to io.Writer }
+// messageWriter is standard error. It takes each write for a whole message, and hides the passwords of
+// URLs. On a terminal it indents the later lines of a message, so that no key's name in a note, a
+// warning or an error can pass for a message of its own.
+type messageWriter struct{ to io.Writer }
 
 var unindented = regexp.MustCompile(`\n([^\n\t ])`)
 
 // Write implements io.Writer.
-func (i indenter) Write(p []byte) (int, error) {
-	_, err := i.to.Write(unindented.ReplaceAll(p, []byte("\n  $1")))
+func (w messageWriter) Write(p []byte) (int, error) {
+	message := urls.WithoutPasswords(p)
+	if _, isTerminal := w.to.(*terminal); isTerminal {
+		message = unindented.ReplaceAll(message, []byte("\n  $1"))
+	}
+	_, err := w.to.Write(message)
 	return len(p), err
 }
 
