@@ -39,19 +39,13 @@ type report struct {
 	Known   map[identity]bool
 }
 
-// thisProgram returns a command that runs this program again. argv begins with its name.
-func thisProgram(argv ...string) *exec.Cmd {
-	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: argv} // which outlasts an upgrade
-	if _, err := os.Stat(cmd.Path); err != nil {
-		cmd.Path, cmd.Err = os.Executable()
-	}
-	return cmd
-}
-
 // startWatchdog returns a watchdog even with an error. That watchdog does nothing.
 func startWatchdog() (*watchdog, error) {
 	w := &watchdog{mark: "LOCKED_JOB_" + rand.Text() + "=1"} // the name is unique, because jobs can nest
-	w.cmd = thisProgram(watchdogName, w.mark)
+	w.cmd = &exec.Cmd{Path: "/proc/self/exe", Args: []string{watchdogName, w.mark}}
+	if _, err := os.Stat(w.cmd.Path); err != nil { // that path is preferred, because it outlasts an upgrade
+		w.cmd.Path, w.cmd.Err = os.Executable()
+	}
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return w, err
