@@ -12,7 +12,7 @@ import (
 )
 
 // NewLogger writes to where the configuration says, as lines for people or as JSON. setLevel changes what is logged
-// while it runs, by etcd's name for the level.
+// while it runs: it sets one level for all packages, by etcd's name for it, or returns false.
 //
 // A blocked output does not block the logger. Its lines wait in a queue, so call Sync before the process exits.
 func NewLogger(cfg *config.Config) (log *zap.Logger, setLevel func(name string) bool) {
@@ -26,8 +26,8 @@ func NewLogger(cfg *config.Config) (log *zap.Logger, setLevel func(name string) 
 		ec.NameKey = ""
 		enc = zapcore.NewConsoleEncoder
 	}
-	levels := &logLevels{}
-	levels.set(cfg.LogLevel, cfg.PackageLevels)
+	levels := new(atomic.Pointer[levelTable])
+	levels.Store(newLevelTable(cfg.LogLevel, cfg.PackageLevels))
 	encoder := safeEncoder{enc(ec), cfg.LogFormat != "json"}
 	outputs, problems := logging.OpenOutputs(cfg.LogOutputs, cfg.LogRotation, encoder)
 	core := zapcore.NewCore(encoder, outputs.All(), zapcore.DebugLevel)
@@ -35,42 +35,34 @@ func NewLogger(cfg *config.Config) (log *zap.Logger, setLevel func(name string) 
 	for _, err := range problems {
 		log.Warn(err.Error())
 	}
-	return log, levels.setNamed
+	return log, func(name string) bool {
+		level, ok := config.EtcdLogLevel(name)
+		if ok {
+			levels.Store(newLevelTable(level, nil))
+		}
+		return ok
+	}
 }
 
-// logLevels are the lowest levels that are logged: one, and others for single packages. Any goroutine may use it.
-type logLevels struct{ now atomic.Pointer[levelTable] }
-
+// levelTable has the lowest levels that are logged: one, and others for single packages. It never changes.
 type levelTable struct {
 	all, lowest zapcore.Level
 	packages    map[string]zapcore.Level
 }
 
-func (l *logLevels) set(all zapcore.Level, packages map[string]zapcore.Level) {
-	t := levelTable{all: all, lowest: all, packages: packages}
+func newLevelTable(all zapcore.Level, packages map[string]zapcore.Level) *levelTable {
+	t := &levelTable{all: all, lowest: all, packages: packages}
 	for _, level := range packages {
 		t.lowest = min(t.lowest, level)
 	}
-	l.now.Store(&t)
-}
-
-// setNamed sets one level for everything, by etcd's name for it; false if there is none of that name.
-func (l *logLevels) setNamed(name string) bool {
-	level, ok := config.EtcdLogLevel(name)
-	if ok {
-		l.set(level, nil)
-	}
-	return ok
+	return t
 }
 
 // of is the level of a logger: that of its package, which its name begins with.
-func (l *logLevels) of(name string) zapcore.Level {
-	t := l.now.Load()
-	if len(t.packages) > 0 {
-		pkg, _, _ := strings.Cut(name, ".")
-		if level, ok := t.packages[pkg]; ok {
-			return level
-		}
+func (t *levelTable) of(name string) zapcore.Level {
+	pkg, _, _ := strings.Cut(name, ".")
+	if level, ok := t.packages[pkg]; ok {
+		return level
 	}
 	return t.all
 }
@@ -78,13 +70,13 @@ func (l *logLevels) of(name string) zapcore.Level {
 // levelled lets through what its levels say.
 type levelled struct {
 	zapcore.Core
-	levels *logLevels
+	levels *atomic.Pointer[levelTable]
 }
 
 // Enabled leaves warnings and above to Check. Otherwise zap.IncreaseLevel would complain on standard
 // error that such a level is no increase.
 func (c *levelled) Enabled(level zapcore.Level) bool {
-	return level >= min(c.levels.now.Load().lowest, zapcore.WarnLevel)
+	return level >= min(c.levels.Load().lowest, zapcore.WarnLevel)
 }
 
 func (c *levelled) With(fields []zapcore.Field) zapcore.Core {
@@ -92,7 +84,7 @@ func (c *levelled) With(fields []zapcore.Field) zapcore.Core {
 }
 
 func (c *levelled) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.CheckedEntry {
-	if e.Level < c.levels.of(e.LoggerName) {
+	if e.Level < c.levels.Load().of(e.LoggerName) {
 		return to
 	}
 	return to.AddCore(e, c.Core)
