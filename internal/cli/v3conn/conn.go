@@ -38,8 +38,9 @@ const (
 
 // Conn implements grpc.ClientConnInterface. Any goroutine may use it.
 type Conn struct {
-	cfg    client.Config
-	served atomic.Bool // shared by the links
+	cfg     client.Config
+	served  atomic.Bool         // a call has succeeded at any of the endpoints
+	gateway *endpoint.Transport // if any, carries the calls in the place of gRPC
 
 	mu        sync.Mutex
 	endpoints []*link // replaced, never changed in place
@@ -61,7 +62,7 @@ func (c *Conn) add(cfg client.Config, url string, spare *identity.Spare) error {
 	if err != nil {
 		return err
 	}
-	e.spare, e.served = spare, &c.served
+	e.owner, e.spare = c, spare
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endpoints = append(slices.Clip(c.endpoints), e)
@@ -87,9 +88,9 @@ func (c *Conn) prefer(e *link) {
 func (c *Conn) Close() (err error) {
 	for _, e := range c.list() {
 		err = errors.Join(err, e.conn.Close())
-		if e.gateway != nil {
-			e.gateway.CloseIdleConnections()
-		}
+	}
+	if c.gateway != nil {
+		c.gateway.CloseIdleConnections()
 	}
 	return err
 }

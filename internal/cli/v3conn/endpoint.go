@@ -37,15 +37,13 @@ const pingEvery = 10 * time.Second
 
 // link is the connection to one member.
 type link struct {
-	url    string // without a name and password
-	cfg    client.Config
-	spare  *identity.Spare // nil if the user has named the endpoint
-	conn   *grpc.ClientConn
-	token  atomic.Pointer[string]    // nil: not logged in; "": the cluster asks for no passwords
-	led    atomic.Pointer[time.Time] // when checkLeader last succeeded
-	served *atomic.Bool              // a call has succeeded at any of the endpoints
-	// gateway, if any, carries the calls in the place of conn.
-	gateway *endpoint.Transport
+	owner *Conn
+	url   string // without a name and password
+	cfg   client.Config
+	spare *identity.Spare // nil if the user has named the endpoint
+	conn  *grpc.ClientConn
+	token atomic.Pointer[string]    // nil: not logged in; "": the cluster asks for no passwords
+	led   atomic.Pointer[time.Time] // when checkLeader last succeeded
 }
 
 func newLink(cfg client.Config, address string) (*link, error) {
@@ -87,7 +85,7 @@ func newLink(cfg client.Config, address string) (*link, error) {
 		}))
 	}
 	conn, err := grpc.NewClient("passthrough:///"+target, options...)
-	return &link{url: u.String(), cfg: cfg, conn: conn, served: new(atomic.Bool)}, err
+	return &link{url: u.String(), cfg: cfg, conn: conn}, err
 }
 
 // currentTLS makes each handshake with the CAs that are trusted at that moment.
@@ -102,7 +100,7 @@ func (c currentTLS) ClientHandshake(ctx context.Context, host string, plain net.
 
 // connect waits until the connection stands or has failed. The next call says why it failed.
 func (e *link) connect(ctx context.Context) error {
-	if e.gateway != nil {
+	if e.owner.gateway != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
@@ -126,7 +124,7 @@ func (e *link) invoke(ctx context.Context, c *call) error {
 		if err != nil {
 			return err
 		}
-		if !c.repeatable() && e.gateway == nil {
+		if !c.repeatable() && e.owner.gateway == nil {
 			err = e.checkLeader(withToken)
 		}
 		if err == nil {
@@ -211,13 +209,13 @@ func (e *link) send(ctx context.Context, c *call) error {
 	}
 	sent, err := e.carry(ctx, c)
 	if err == nil {
-		e.served.Store(true)
+		e.owner.served.Store(true)
 		return nil
 	}
 	if ctx.Err() != nil {
 		return &failure{url: e.url, cause: context.Cause(ctx), final: sent && !c.repeatable()}
 	}
-	r := fromStatus(err, c.repeatable(), e.served.Load())
+	r := fromStatus(err, c.repeatable(), e.owner.served.Load())
 	if r.verdict == endpoint.Refused {
 		return r
 	}
@@ -226,7 +224,7 @@ func (e *link) send(ctx context.Context, c *call) error {
 
 // carry reports whether the request may have arrived.
 func (e *link) carry(ctx context.Context, c *call) (sent bool, err error) {
-	if e.gateway != nil {
+	if e.owner.gateway != nil {
 		return e.post(ctx, c)
 	}
 	var reached peer.Peer // stays empty unless a stream was opened

@@ -24,31 +24,24 @@ import (
 // maxGatewayAnswer is far more than the answer to a batch of puts has.
 const maxGatewayAnswer = 1 << 20
 
-// gatewayPath is the route of a call that writes keys, or "".
-func gatewayPath(method string) string {
-	return map[string]string{
-		pb.KV_Txn_FullMethodName:            "/v3/kv/txn",
-		pb.KV_Put_FullMethodName:            "/v3/kv/put",
-		pb.Lease_LeaseGrant_FullMethodName:  "/v3/lease/grant",
-		pb.Auth_Authenticate_FullMethodName: "/v3/auth/authenticate",
-	}[method]
+// gatewayPaths are the routes of the calls that write keys.
+var gatewayPaths = map[string]string{
+	pb.KV_Txn_FullMethodName:            "/v3/kv/txn",
+	pb.KV_Put_FullMethodName:            "/v3/kv/put",
+	pb.Lease_LeaseGrant_FullMethodName:  "/v3/lease/grant",
+	pb.Auth_Authenticate_FullMethodName: "/v3/auth/authenticate",
 }
 
 // PreferGateway sends the calls as JSON, which passes every HTTP proxy, if the cluster's gateway
 // takes them. Then only puts, transactions of puts and new leases work. It comes before other calls,
 // and fails if gRPC does not work either.
 func (c *Conn) PreferGateway(ctx context.Context) error {
-	transport := endpoint.NewTransport(endpoint.Options{TLS: c.cfg.TLS})
-	for _, e := range c.list() {
-		e.gateway = transport
-	}
+	c.gateway = endpoint.NewTransport(endpoint.Options{TLS: c.cfg.TLS})
 	if _, err := pb.NewKVClient(c).Txn(ctx, &pb.TxnRequest{}); err == nil {
 		return nil
 	}
-	transport.CloseIdleConnections()
-	for _, e := range c.list() {
-		e.gateway = nil
-	}
+	c.gateway.CloseIdleConnections()
+	c.gateway = nil
 	_, err := pb.NewKVClient(c).Txn(ctx, &pb.TxnRequest{})
 	return err
 }
@@ -56,7 +49,7 @@ func (c *Conn) PreferGateway(ctx context.Context) error {
 // post makes a call through the gateway. Its error is a gRPC status. sent says whether the request
 // may have arrived.
 func (e *link) post(ctx context.Context, c *call) (sent bool, err error) {
-	path := gatewayPath(c.method)
+	path := gatewayPaths[c.method]
 	if path == "" {
 		return false, status.Error(codes.Unimplemented, c.method+" is not sent through the gateway")
 	}
@@ -72,7 +65,7 @@ func (e *link) post(ctx context.Context, c *call) (sent bool, err error) {
 	if md, _ := metadata.FromOutgoingContext(ctx); md[rpctypes.TokenFieldNameGRPC] != nil {
 		request.Header["Authorization"] = md[rpctypes.TokenFieldNameGRPC]
 	}
-	answer, err := e.gateway.RoundTrip(request)
+	answer, err := e.owner.gateway.RoundTrip(request)
 	if err == nil {
 		defer answer.Body.Close()
 		body, err = io.ReadAll(io.LimitReader(answer.Body, maxGatewayAnswer))
