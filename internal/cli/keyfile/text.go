@@ -26,12 +26,10 @@ func PlainText(text []byte) ([]byte, error) {
 	if bytes.IndexByte(text, '\n') < 0 {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
-	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
-		number := 0
-		for line := range bytes.Lines(text) {
-			if number++; !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
-				return nil, at(number, "this is not UTF-8; save the file in that encoding")
-			}
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
+			return nil, at(number, "this is not UTF-8; save the file in that encoding")
 		}
 	}
 	return withoutFence(text), nil
