@@ -185,14 +185,14 @@ func readPattern(v *value) (policy.Pattern, error) {
 
 // FormatAccess returns a file of users and roles in YAML, sorted, with its notes as comments.
 func FormatAccess(f policy.File) ([]byte, error) {
-	roles, users := newNode(yaml.MappingNode, 0), newNode(yaml.MappingNode, 0)
+	roles, users := &yaml.Node{Kind: yaml.MappingNode}, &yaml.Node{Kind: yaml.MappingNode}
 	for _, name := range slices.Sorted(maps.Keys(f.Roles)) {
 		addField(roles, name, roleNode(f.Roles[name]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Users)) {
 		addField(users, name, userNode(f.Users[name]))
 	}
-	document := newNode(yaml.MappingNode, 0)
+	document := &yaml.Node{Kind: yaml.MappingNode}
 	addField(document, "roles", roles)
 	addField(document, "users", users)
 
@@ -210,7 +210,7 @@ func FormatAccess(f policy.File) ([]byte, error) {
 }
 
 func roleNode(r policy.Role) *yaml.Node {
-	n := newNode(yaml.MappingNode, 0)
+	n := &yaml.Node{Kind: yaml.MappingNode}
 	addList(n, "readwrite", r.ReadWrite, textNode)
 	addList(n, "read", r.Read, textNode)
 	addGrants(n, "v2", r.V2)
@@ -222,7 +222,7 @@ func addGrants(to *yaml.Node, name string, g *policy.Grants) {
 	if g == nil {
 		return
 	}
-	n := newNode(yaml.MappingNode, yaml.FlowStyle)
+	n := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
 	addList(n, "read", g.Read, patternNode)
 	addList(n, "write", g.Write, patternNode)
 	addField(to, name, n)
@@ -232,7 +232,7 @@ func userNode(u policy.User) *yaml.Node {
 	if len(u.V2)+len(u.V3) == 0 {
 		return listNode(u.Roles, textNode)
 	}
-	n := newNode(yaml.MappingNode, yaml.FlowStyle)
+	n := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
 	addList(n, "v2", u.V2, textNode)
 	addList(n, "v3", u.V3, textNode)
 	return n
@@ -243,10 +243,6 @@ func patternNode(p policy.Pattern) *yaml.Node {
 		return listNode([]string{key, end}, textNode)
 	}
 	return textNode(string(p))
-}
-
-func newNode(kind yaml.Kind, style yaml.Style) *yaml.Node {
-	return &yaml.Node{Kind: kind, Style: style}
 }
 
 var needsNoQuotes = lazy(`^[\w/][\w/.*@-]*$`)
@@ -260,7 +256,7 @@ func textNode(text string) *yaml.Node {
 }
 
 func listNode[T any](items []T, node func(T) *yaml.Node) *yaml.Node {
-	n := newNode(yaml.SequenceNode, yaml.FlowStyle)
+	n := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 	for _, item := range items {
 		n.Content = append(n.Content, node(item))
 	}
