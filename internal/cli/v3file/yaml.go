@@ -145,38 +145,33 @@ func readYAML(content *io.SectionReader) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := yamlTree{dir: dir, lines: map[string]int{}}
-	if err := keyfile.WalkYAML(text, t.add); err != nil {
+	var nodes []*client.Node
+	lineOf := map[string]int{}
+	err = keyfile.WalkYAML(text, func(names []string, value string, line int) error {
+		key := yamlKey(dir, names)
+		if key == "" {
+			return fmt.Errorf("line %d: the key is empty", line)
+		}
+		if first := lineOf[key]; first != 0 {
+			return fmt.Errorf("line %d: %s is also on line %d", line, keyspace.Printable(key), first)
+		}
+		nodes, lineOf[key] = append(nodes, &client.Node{Key: key, Value: value}), line
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
-	return &File{Dir: dir, Whole: true, WithoutTTLs: true, Count: len(t.nodes), Nodes: keyspace.Each(keyspace.Sort(t.nodes))}, nil
+	return &File{Dir: dir, Whole: true, WithoutTTLs: true, Count: len(nodes), Nodes: keyspace.Each(keyspace.Sort(nodes))}, nil
 }
 
-type yamlTree struct {
-	dir   string
-	nodes []*client.Node
-	lines map[string]int // where each key stands
-}
-
-func (t *yamlTree) add(names []string, value string, line int) error {
-	key := t.keyOf(names)
-	if key == "" {
-		return fmt.Errorf("line %d: the key is empty", line)
-	}
-	if first := t.lines[key]; first != 0 {
-		return fmt.Errorf("line %d: %s is also on line %d", line, keyspace.Printable(key), first)
-	}
-	t.nodes, t.lines[key] = append(t.nodes, &client.Node{Key: key, Value: value}), line
-	return nil
-}
-
-func (t *yamlTree) keyOf(names []string) string {
-	prefix, last := keyspace.Prefix(t.dir), len(names)-1
+// yamlKey returns the key that nested names stand for in an export of dir.
+func yamlKey(dir string, names []string) string {
+	prefix, last := keyspace.Prefix(dir), len(names)-1
 	for _, name := range names[:last] {
 		prefix += strings.TrimSuffix(name, "/") + "/"
 	}
-	if names[last] == yamlSelf && prefix == t.dir+"/" {
-		return t.dir
+	if names[last] == yamlSelf && prefix == dir+"/" {
+		return dir
 	}
 	return prefix + names[last]
 }
