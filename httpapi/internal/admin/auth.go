@@ -254,7 +254,7 @@ func (a *Auth) deleteRole(_ http.ResponseWriter, r *http.Request, name string) e
 
 // readDocument reads a body, of whatever content type. What follows the first document in it does not count.
 func readDocument(w http.ResponseWriter, r *http.Request, into any) error {
-	text, err := parse.SmallBody(w, r)
+	text, err := parse.WholeBody(w, r, wire.ChunkSize)
 	if err == parse.ErrTooLong {
 		return &auth.Error{Status: http.StatusRequestEntityTooLarge, Message: err.Error()}
 	}

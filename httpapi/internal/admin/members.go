@@ -183,7 +183,7 @@ func peerURLsOf(w http.ResponseWriter, r *http.Request) ([]string, error) {
 	if !maySendJSON(r) {
 		return nil, badContentType(r)
 	}
-	text, err := parse.SmallBody(w, r)
+	text, err := parse.WholeBody(w, r, wire.ChunkSize)
 	if err != nil {
 		status := http.StatusBadRequest
 		if err == parse.ErrTooLong {

@@ -55,6 +55,8 @@ func TestMemberChanges(t *testing.T) {
 		{"POST", members, json, `{"peerURLs":["http://a:1/x"]}`, 400, message("URL must not contain a path: http://a:1/x"), ""},
 		{"POST", members, json, `{"peerURLs":["a:1"]}`, 400, message("URL scheme must be http or https: a:1"), ""},
 		{"POST", members, json, `{"peerURLs":["` + strings.Repeat("x", wire.ChunkSize) + `"]}`, 413, message("http: POST too large"), ""},
+		{"PUT", members + "/c1", json, urls + strings.Repeat(" ", wire.ChunkSize-len(urls)), 204, "", "update c1 [http://a:1]"},
+		{"PUT", members + "/c1", json, urls + strings.Repeat(" ", wire.ChunkSize-len(urls)+1), 413, message("http: POST too large"), ""},
 		{"PUT", members + "/00C1", json, urls, 204, "", "update c1 [http://a:1]"},
 		{"PUT", members + "/zzz", "", "", 404, message("No such member: zzz"), ""},
 		{"PUT", members + "/c1/", json, urls, 404, message("No such member: c1/"), ""},

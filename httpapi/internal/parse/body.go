@@ -1,7 +1,6 @@
 package parse
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -257,28 +256,11 @@ func (b *bodyReader) discard() error {
 	return tooLarge()
 }
 
-// ErrTooLong is the error of SmallBody and WholeBody for a long body.
+// ErrTooLong is the error of WholeBody for a long body.
 var ErrTooLong = errors.New(causeTooLarge)
 
-// SmallBody returns the body of a request that is not on the keys API. If the body is longer than a
-// chunk, the error is ErrTooLong.
-func SmallBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	chunk := chunks.Get().(*[wire.ChunkSize]byte)
-	defer chunks.Put(chunk)
-	b := bodyReader{w: w, body: r.Body, chunk: chunk[:]}
-	text, err := b.next()
-	switch {
-	case err == nil:
-		_ = b.discard() // the answer is the same however that ends
-		return nil, ErrTooLong
-	case err != io.EOF:
-		return nil, err
-	}
-	return bytes.Clone(text), nil
-}
-
-// WholeBody returns a body of up to max bytes, or ErrTooLong. No budget counts its memory, so the route's
-// cost has to admit few requests at a time.
+// WholeBody returns a body of up to max bytes, or ErrTooLong. No budget counts its memory, so if max is
+// more than a chunk, the route's cost has to admit few requests at a time.
 func WholeBody(w http.ResponseWriter, r *http.Request, max int) (text []byte, err error) {
 	chunk := chunks.Get().(*[wire.ChunkSize]byte)
 	defer chunks.Put(chunk)
