@@ -9,14 +9,14 @@ import (
 
 // Limits are what clients may have, and how long things may take. Connections and RequestTimeout are 0 if nobody asked.
 type Limits struct {
-	Connections    int // to the client port
-	Watchers       int64
-	Streams        int // requests under way on a connection of HTTP/2
-	RPCStreams     int // and on one of gRPC
-	HeaderBytes    int
-	BodyBytes      int64
-	HeaderTimeout  time.Duration
-	IdleTimeout    time.Duration
+	Connections    int           // to the client port
+	Watchers       int64         // of all connections
+	Streams        int           // requests under way on a connection of HTTP/2
+	RPCStreams     int           // and on one of gRPC
+	HeaderBytes    int           // of a request's head; net/http grants 4 KiB more
+	BodyBytes      int64         // of a v2 write
+	HeaderTimeout  time.Duration // from a head's first byte; for a connection's first head, from the accept
+	IdleTimeout    time.Duration // between two requests on a connection
 	RequestTimeout time.Duration // of a write, a quorum read or a membership change
 	Memory         int64         // bytes of the process, near which the garbage collector does all it can; 0: what GOMEMLIMIT says
 	ClientMemory   int64         // bytes of requests and answers of all clients; 0: chosen by the server

@@ -8,36 +8,16 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/config"
 	"pando/internal/network/httpconn"
 )
 
 // bodyBudget bounds the memory of all bodies that are longer than a chunk.
 const bodyBudget = 64 << 20
 
-// Limits bound what a client may have, and how long it may take. None may be 0.
-type Limits struct {
-	// HeaderBytes is how long the head of a request may be; net/http grants 4 KiB more. Beyond that
-	// the answer is 431.
-	HeaderBytes int
-	// HeaderTimeout is how long a head may take, from its first byte. The first one on a connection
-	// counts from when that was accepted.
-	HeaderTimeout time.Duration
-	// IdleTimeout is how long a connection may wait for its next request.
-	IdleTimeout time.Duration
-	// BodyBytes is how long the body of a write may be. Beyond that the answer is 400, error
-	// 210.
-	BodyBytes int64
-	// Streams is how many requests an HTTP/2 connection may have at a time; a watch is one. Further
-	// requests wait, or the client opens another connection.
-	Streams int
-	// Watchers is how many watches all connections may have together. Beyond that the answer is
-	// 503, error 300.
-	Watchers int64
-}
-
 // DefaultLimits returns limits that no known client of etcd comes near.
-func DefaultLimits() Limits {
-	return Limits{
+func DefaultLimits() config.Limits {
+	return config.Limits{
 		HeaderBytes:   1 << 20,
 		HeaderTimeout: 30 * time.Second,
 		IdleTimeout:   time.Hour, // etcd waits for ever; the pools of clients cope with this
@@ -52,7 +32,7 @@ func DefaultLimits() Limits {
 // TLS handshake. It never ends a watch: once it has read a request, nothing has a deadline but the
 // body of a long listing, and writes to an HTTP/2 client that reads nothing. Errors of connections
 // are logged at debug level, because clients cause them. A handler's panic is logged as an error.
-func NewHTTPServer(h http.Handler, log *zap.Logger, l Limits) *http.Server {
+func NewHTTPServer(h http.Handler, log *zap.Logger, l config.Limits) *http.Server {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)

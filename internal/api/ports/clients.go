@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"pando/config"
 	"pando/httpapi"
 	"pando/internal/api/grpcserver"
 	"pando/internal/api/httpserver"
@@ -63,7 +64,7 @@ const bodyTimeout = 30 * time.Second
 type clientPort struct {
 	*Ports
 	member Served
-	limits httpapi.Limits
+	limits config.Limits
 	budget *budget.Budget
 	// All are nil without the v3 API. sniffed gets HTTP/2 over TLS that turned out not to be gRPC.
 	// anyPings is toRPC for clients that may ping as they like.
@@ -73,7 +74,7 @@ type clientPort struct {
 // ServeClients begins to answer a member's clients, and its monitoring. rpc is nil without the v3
 // API. Each connection gets an account in b. apiLog gets the panics of handlers.
 func (p *Ports) ServeClients(api http.Handler, rpc RPC, member Served, b *budget.Budget, apiLog *zap.Logger) {
-	c := &clientPort{Ports: p, member: member, limits: ClientLimits(p.cfg), budget: b}
+	c := &clientPort{Ports: p, member: member, limits: p.cfg.Limits, budget: b}
 	h := p.refuseOtherNames(p.cfg.ListenClient, refuseOtherSites(p.cfg.CORS, c.withV3(api, rpc)))
 	h = access.OnlyHosts(p.cfg.Hosts, h, p.logWrongHost)
 	if p.network != nil { // package httpserver needs real sockets
@@ -207,7 +208,7 @@ func (p *Ports) ServeProxy(to *proxy.Proxy, b *budget.Budget) {
 	if cfg.Proxy.ReadOnly {
 		h = proxy.ReadOnly(h)
 	}
-	limits := ClientLimits(cfg)
+	limits := cfg.Limits
 	limits.Streams = cfg.Limits.RPCStreams // as for a member
 	server := httpapi.NewHTTPServer(access.OnlyHosts(cfg.Hosts, h, func(*http.Request) {}), p.log, limits)
 	to.Attach(server)

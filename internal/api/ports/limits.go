@@ -35,17 +35,8 @@ func clientConnections(cfg *config.Config, kind Kind) (int, error) {
 	return min(n, cmp.Or(cfg.Limits.Connections, n)), err
 }
 
-// ClientLimits are the limits of the client port, or of a proxy.
-func ClientLimits(cfg *config.Config) httpapi.Limits {
-	l := cfg.Limits
-	return httpapi.Limits{
-		HeaderBytes: l.HeaderBytes, HeaderTimeout: l.HeaderTimeout, IdleTimeout: l.IdleTimeout,
-		BodyBytes: l.BodyBytes, Streams: l.Streams, Watchers: l.Watchers,
-	}
-}
-
 // peerLimits are those of the peer port, where nobody has a use for more.
-func peerLimits() httpapi.Limits {
+func peerLimits() config.Limits {
 	l := httpapi.DefaultLimits()
 	l.HeaderBytes = 64 << 10
 	return l
