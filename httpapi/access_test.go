@@ -15,6 +15,7 @@ import (
 	"github.com/go-chi/chi/v5"
 	"go.etcd.io/etcd/api/v3/authpb"
 
+	"pando/config"
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
 	"pando/internal/security/access"
@@ -82,7 +83,7 @@ func withAllRoutes(t *testing.T, p access.Passwords) *apitest.Rig {
 	g.Handler = httpapi.New(s, httpapi.Options{
 		Guard:      guard,
 		Policy:     policy.New(policy.Options{Member: s, Guard: guard, V2: g.Users, RecordsV3: noRecords{}, OffersV3: func() bool { return true }}),
-		Statistics: &apitest.Statistics{Store: g.Store}, Directories: func() any { return nil }, Self: &httpapi.Self{}, Pprof: true,
+		Statistics: &apitest.Statistics{Store: g.Store}, Directories: func() any { return nil }, Self: config.Self{On: true}, Pprof: true,
 		Metrics: http.NotFoundHandler(), Page: http.NotFoundHandler(),
 		SetLogLevel: func(string) bool { return true },
 		Backup:      func() (snapshot.Backup, error) { return nil, errUnchanging },

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"weak"
 
+	"pando/config"
 	"pando/httpapi"
 	"pando/httpapi/internal/wire"
 	"pando/internal/security/budget"
@@ -52,7 +53,7 @@ func TestHeldWriteReleasesItsBodyOnce(t *testing.T) {
 func TestWaitKeepsNoOldView(t *testing.T) {
 	for _, target := range []string{"keys/k?wait=true", "raw/k?wait=true", "raw/k?wait=true&quorum=true", "self/m/k?wait=true"} {
 		synctest.Test(t, func(t *testing.T) {
-			g := apitest.NewRig(t, httpapi.Options{Self: &httpapi.Self{}})
+			g := apitest.NewRig(t, httpapi.Options{Self: config.Self{On: true}})
 			g.Batch(setKey(ownMapping, "/"))
 			old := weak.Make(g.View())
 			go g.Request("GET", "/v2/"+target, "") // synctest waits for it

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"pando/config"
 	"pando/httpapi"
 	"pando/internal/security/budget"
 	"pando/test/harness/apitest"
@@ -17,7 +18,7 @@ import (
 
 // mapped is a rig with a small tree, and a mapping of it.
 func mapped(t *testing.T) *apitest.Rig {
-	g := apitest.NewRig(t, httpapi.Options{Self: &httpapi.Self{TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.9.0.0/16")}}})
+	g := apitest.NewRig(t, httpapi.Options{Self: config.Self{On: true, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.9.0.0/16")}}})
 	for key, value := range map[string]string{
 		"web/1/port": "80", "web/1/name": "a\tb", "web/2/port": "81", "motd": "hello",
 		"_self/10.0.0.1/host": "/web/1", "_self/10.0.0.2/host": "web/2/\n", "_self/127.0.0.1/host": "/web/1",
@@ -223,7 +224,7 @@ func TestMappingIsForRoot(t *testing.T) {
 
 // The root of /v2/self is listed like a root of /v2/keys that has the same nodes.
 func TestSelfRootTakesTheParameters(t *testing.T) {
-	g := apitest.NewRig(t, httpapi.Options{Self: &httpapi.Self{}})
+	g := apitest.NewRig(t, httpapi.Options{Self: config.Self{On: true}})
 	for key, value := range map[string]string{
 		"a/deep/x": "%ff", "a/_hidden": "x", "b": "text", "c/x": "1",
 		"_self/10.0.0.1/a": "/a", "_self/10.0.0.1/b": "/b", "_self/10.0.0.1/c": "/c",
@@ -304,7 +305,7 @@ func TestSelfStreamEndsWithItsMapping(t *testing.T) {
 		{"fe80::1%eth0", "me", "fe80::/64", "DELETE", "fe80::/64/me"},
 	} {
 		for _, route := range []string{"/v2/self/" + c.name, "/v2/self"} {
-			g := apitest.NewRig(t, httpapi.Options{Self: &httpapi.Self{TrustedProxies: loopback}})
+			g := apitest.NewRig(t, httpapi.Options{Self: config.Self{On: true, TrustedProxies: loopback}})
 			g.Request("PUT", "/v2/keys/_self/"+c.mapping+"/"+c.name, "value=/web")
 			if c.method == "expire" {
 				g.Request("PUT", "/v2/keys/_self/"+c.key, "dir=true&prevExist=true&ttl=1")
@@ -359,7 +360,7 @@ func TestSelfStreamOutlastsAnotherHiddenName(t *testing.T) {
 // A hidden name could be mapped in 130 directories of an IPv6 client. Its watch must not pay for them all.
 func TestWatchOfAHiddenNameIsCheap(t *testing.T) {
 	watches := budget.New(budget.Options{})
-	g := apitest.NewRig(t, httpapi.Options{Budget: watches, Self: &httpapi.Self{TrustedProxies: loopback}})
+	g := apitest.NewRig(t, httpapi.Options{Budget: watches, Self: config.Self{On: true, TrustedProxies: loopback}})
 	g.Request("PUT", "/v2/keys/_self/::/0/_me", "value=/web")
 	subscribe(t, g, "/v2/self?wait=true", "X-Forwarded-For: 2001:db8::1\r\n")
 	if cost := watches.Usage().Used.Watchers; cost != 1 {
