@@ -80,7 +80,7 @@ func withAllRoutes(t *testing.T, p access.Passwords) *apitest.Rig {
 	}
 	s := unchanging{g.Member}
 	guard := access.New(access.Options{Member: s, V2: g.Users, V3: &usersV3{p.V3}})
-	g.Handler = httpapi.New(s, httpapi.Options{
+	g.Handler = apitest.NewHandler(s, httpapi.Options{
 		Guard:      guard,
 		Policy:     policy.New(policy.Options{Member: s, Guard: guard, V2: g.Users, RecordsV3: noRecords{}, OffersV3: func() bool { return true }}),
 		Statistics: &apitest.Statistics{Store: g.Store}, Directories: func() any { return nil }, Self: config.Self{On: true}, Pprof: true,
@@ -148,7 +148,7 @@ func TestSelfNamesOnlyCertificatesThatCount(t *testing.T) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/v2/auth/self", nil)
 		leaf := &x509.Certificate{Subject: pkix.Name{CommonName: "u", SerialNumber: c.generation}}
 		r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{leaf}}}
-		httpapi.New(g.Member, httpapi.Options{Guard: guard}).ServeHTTP(w, r)
+		apitest.NewHandler(g.Member, httpapi.Options{Guard: guard}).ServeHTTP(w, r)
 		if !strings.Contains(w.Body.String(), `"user":"`+c.user+`"`) {
 			t.Errorf("%+v: %s", c, w.Body)
 		}
@@ -172,7 +172,7 @@ func (l *lagging) ReadBarrier(context.Context) error {
 func TestANewMemberCatchesUpBeforeAChange(t *testing.T) {
 	g := apitest.NewRig(t, httpapi.Options{})
 	late := &lagging{Server: g.Member}
-	g.Handler = httpapi.New(late, httpapi.Options{Guard: access.New(access.Options{Member: late, V3: &late.users})})
+	g.Handler = apitest.NewHandler(late, httpapi.Options{Guard: access.New(access.Options{Member: late, V3: &late.users})})
 	if w := g.As("", "DELETE", "/v2/members/1", ""); w.Code != 401 {
 		t.Error(w.Code, w.Body)
 	}

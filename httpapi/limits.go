@@ -23,7 +23,6 @@ func DefaultLimits() config.Limits {
 		IdleTimeout:   time.Hour, // etcd waits for ever; the pools of clients cope with this
 		BodyBytes:     10 << 20,
 		Streams:       100, // the least that RFC 9113 recommends
-		Watchers:      100_000,
 	}
 }
 

@@ -47,7 +47,7 @@ func leaveUnread(t *testing.T, connections int, check func(t *testing.T, unread 
 			synctest.Test(t, func(t *testing.T) {
 				t.Cleanup(func() { apitest.Pass(time.Second) }) // for the handlers to notice the closed connections
 				s := apitest.NewMember(t, store.Options{HistorySize: 1})
-				g := &apitest.Rig{Member: s, Handler: httpapi.New(s, httpapi.Options{Budget: budget.New(budget.Options{Process: 64 * largeBody})})}
+				g := &apitest.Rig{Member: s, Handler: apitest.NewHandler(s, httpapi.Options{Budget: budget.New(budget.Options{Process: 64 * largeBody})})}
 				httpapi.KeysOf(g.Handler).Bodies.Limit = 2 * largeBody
 				g.Request("PUT", "/v2/keys/k", "value=old")
 				dial, before := g.ListenInMemory(t), apitest.Heap()

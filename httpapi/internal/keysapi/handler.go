@@ -56,7 +56,7 @@ type Observer interface {
 	KeyV2(key string)
 }
 
-// Options configure a Handler. Fields without a comment are as in httpapi.Options, but have no defaults.
+// Options configure a Handler. Fields without a comment are as in httpapi.Options, but Observer must not be nil.
 type Options struct {
 	Bodies         *wire.Allowance // the memory for all long bodies together
 	BodyBytes      int64           // the length of the longest body

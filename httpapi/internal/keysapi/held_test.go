@@ -118,7 +118,7 @@ func putInPoller(h http.Handler, login, key string) *holder {
 // write before.
 func TestHeldWriteIsWokenEarly(t *testing.T) {
 	s := &undecided{Member: apitest.NewMember(t, store.Options{})}
-	h := httpapi.New(s, httpapi.Options{})
+	h := apitest.NewHandler(s, httpapi.Options{})
 	for _, cause := range []string{"too late", "too many"} {
 		w := putInPoller(h, "", "/a")
 		if w.held(w) || w.Body.Len() > 0 {

@@ -40,7 +40,7 @@ func TestSlowRequests(t *testing.T) {
 	o := &apitest.Observer{}
 	options := httpapi.Options{Now: func() time.Time { return clock }, Slow: time.Second, Logger: zap.New(core), Observer: o}
 	s := &slowServer{apitest.NewMember(t, store.Options{Now: options.Now}), &clock}
-	g := &apitest.Rig{Member: s.Member, Handler: httpapi.New(s, options)}
+	g := &apitest.Rig{Member: s.Member, Handler: apitest.NewHandler(s, options)}
 	g.Request("GET", "/v2/keys/a", "")
 	if n := logs.Len(); n != 0 {
 		t.Fatalf("%d lines about requests that are not slow: %v", n, logs.All())
@@ -66,7 +66,7 @@ func TestSlowRequests(t *testing.T) {
 	}
 	long := "/v2/keys/" + strings.Repeat("x", 10_000)
 	logs.TakeAll()
-	g = &apitest.Rig{Member: s.Member, Handler: httpapi.New(s, options)}
+	g = &apitest.Rig{Member: s.Member, Handler: apitest.NewHandler(s, options)}
 	g.Request("PUT", long, "")
 	if path := logs.All()[0].ContextMap()["path"]; path != long[:logging.MaxText] {
 		t.Errorf("%v is logged of a long path", path)
@@ -88,7 +88,7 @@ func (expiring) Write(ctx context.Context, _ store.Command, _ *access.Admission)
 
 // A timeout passes in a goroutine of its own, which still has the context of a command in its hands when that has been answered.
 func TestManyTimeouts(t *testing.T) {
-	h := httpapi.New(expiring{apitest.NewMember(t, store.Options{})}, httpapi.Options{})
+	h := apitest.NewHandler(expiring{apitest.NewMember(t, store.Options{})}, httpapi.Options{})
 	var clients sync.WaitGroup
 	for range 100 {
 		clients.Go(func() {
@@ -108,7 +108,7 @@ func TestManyTimeouts(t *testing.T) {
 func TestTimeoutIsNotListedAsSlow(t *testing.T) {
 	core, logs := observer.New(zapcore.WarnLevel)
 	m := apitest.NewMember(t, store.Options{})
-	g := &apitest.Rig{Member: m, Handler: httpapi.New(expiring{m}, httpapi.Options{Slow: time.Nanosecond, Logger: zap.New(core)})}
+	g := &apitest.Rig{Member: m, Handler: apitest.NewHandler(expiring{m}, httpapi.Options{Slow: time.Nanosecond, Logger: zap.New(core)})}
 	g.Request("GET", "/v2/keys/missing", "")
 	g.Request("PUT", "/v2/keys/a", "value=1")
 	omitted := logs.FilterMessage("slow request").FilterField(logging.MarkOmit).All()

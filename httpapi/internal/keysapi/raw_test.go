@@ -239,7 +239,7 @@ func TestWhatEndsAWait(t *testing.T) {
 			member.led, loseLeader = context.WithCancel(t.Context())
 			defer loseLeader()
 			watchers := budget.New(budget.Options{})
-			g.Handler = httpapi.New(member, httpapi.Options{Now: apitest.Now, Budget: watchers})
+			g.Handler = apitest.NewHandler(member, httpapi.Options{Now: apitest.Now, Budget: watchers})
 			doRaw(g, "PUT /d/k?ttl=5 old")
 			tag := map[string]string{"/d/k": `"4"`}[c.key]
 			began, answered := time.Now(), make(chan *httptest.ResponseRecorder)
@@ -315,7 +315,7 @@ func TestRawWaitDoesNotReadAnEndedShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := apitest.NewMember(t, store.Options{})
 		guard := access.New(access.Options{Member: s, V3: passwordsInV3{}})
-		g := &apitest.Rig{Member: s, Handler: httpapi.New(endingShare{s}, httpapi.Options{Guard: guard})}
+		g := &apitest.Rig{Member: s, Handler: apitest.NewHandler(endingShare{s}, httpapi.Options{Guard: guard})}
 		response := make(chan *httptest.ResponseRecorder)
 		go func() { response <- doRaw(g, "GET /sh/k?wait=true") }()
 		synctest.Wait()

@@ -14,7 +14,7 @@ import (
 func TestSlowTransactionBooksItsPassword(t *testing.T) {
 	g := apitest.NewAuthRig(t)
 	core, logs := observer.New(zap.WarnLevel)
-	g.Handler = httpapi.New(g.Member,
+	g.Handler = apitest.NewHandler(g.Member,
 		httpapi.Options{Now: time.Now, Slow: time.Nanosecond, Auth: g.Users, Logger: zap.New(core)})
 	for login, want := range map[string]bool{"u:upw": true, "": false} {
 		g.As(login, "POST", "/v2/txn", `{"ops":[{"method":"PUT","key":"/u","value":"v"}]}`)

@@ -78,7 +78,7 @@ func (way wayToWait) try(t *testing.T, m *moments.Moment, parks bool) {
 	s := apitest.NewMember(t, store.Options{HistorySize: 4})
 	s.Batch(setKey("/d/k", "old"), setKey(ownMapping, "/d"))
 	m.Change = func() { s.Batch(way.change) }
-	h := httpapi.New(interrupted{s, m}, httpapi.Options{Self: config.Self{On: true}})
+	h := apitest.NewHandler(interrupted{s, m}, httpapi.Options{Self: config.Self{On: true}})
 	r := httptest.NewRequestWithContext(t.Context(), "GET", "/v2/"+way.target+"wait=true", nil)
 	if name, value, ok := strings.Cut(way.header, ": "); ok {
 		r.Header.Set(name, value)

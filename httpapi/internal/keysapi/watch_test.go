@@ -160,7 +160,7 @@ func TestASlowReaderOfAStreamLosesNothingUntilTheWindowPasses(t *testing.T) {
 	t.Parallel()
 	const kept, size = 50, 1_000_000 // 50 MB: more than sockets hold
 	s := apitest.NewMember(t, store.Options{Now: apitest.Now, HistorySize: kept})
-	g := &apitest.Rig{Member: s, Handler: httpapi.New(s, httpapi.Options{Now: apitest.Now})}
+	g := &apitest.Rig{Member: s, Handler: apitest.NewHandler(s, httpapi.Options{Now: apitest.Now})}
 	c := apitest.Dial(t, g.Listen(t))
 	resp := c.Get("/v2/keys/k?wait=true&stream=true")
 	value := strings.Repeat("z", size)

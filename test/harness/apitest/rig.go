@@ -1,6 +1,9 @@
 package apitest
 
 import (
+	"cmp"
+	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -8,10 +11,12 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/zap"
 
 	"pando/httpapi"
+	"pando/internal/member/health"
 	"pando/internal/security/access"
 	"pando/internal/security/auth"
 	"pando/internal/security/budget"
@@ -50,7 +55,36 @@ func NewRig(t testing.TB, o httpapi.Options) *Rig {
 			return nil
 		})
 	})
-	return &Rig{Member: s, Handler: httpapi.New(s, o), Users: o.Auth}
+	return &Rig{Member: s, Handler: NewHandler(s, o), Users: o.Auth}
+}
+
+// NewHandler is httpapi.New for a test that gives only the options that it is about.
+func NewHandler(s httpapi.Server, o httpapi.Options) http.Handler {
+	o.Logger = cmp.Or(o.Logger, zap.NewNop())
+	o.Limits = cmp.Or(o.Limits, httpapi.DefaultLimits())
+	if o.AwaitTurn == nil {
+		o.AwaitTurn = func(context.Context, int64) func() { return func() {} }
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	if o.Alarms == nil {
+		o.Alarms = func() health.Alarms { return health.Alarms{} }
+	}
+	if o.EngineStatus == nil {
+		o.EngineStatus = func(context.Context) (json.RawMessage, error) { return nil, nil }
+	}
+	if o.Auth == nil {
+		o.Auth = auth.NewService(s, o.Logger)
+	}
+	if o.Guard == nil {
+		o.Guard = access.New(access.Options{Member: s, V2: o.Auth})
+		o.Guard.SetCaughtUp()
+	}
+	if o.Budget == nil {
+		o.Budget = budget.New(budget.Options{Logger: o.Logger})
+	}
+	return httpapi.New(s, o)
 }
 
 // NewAuthRig has authentication enabled, root:rpw, and u:upw, who may read and write what begins with /u. Guests may read
@@ -122,5 +156,5 @@ func Routes(t testing.TB) map[string]access.Route {
 	type table interface {
 		Rules() map[string]access.Route
 	}
-	return httpapi.New(NewMember(t, store.Options{}), httpapi.Options{}).(table).Rules()
+	return NewHandler(NewMember(t, store.Options{}), httpapi.Options{}).(table).Rules()
 }
