@@ -54,8 +54,8 @@ type Config struct {
 	// SecureRPC adds TLS for gRPC to a function that connects: the result returns a *tls.Conn that has agreed on HTTP/2.
 	// nil is net/http's way.
 	SecureRPC func(Connect) Connect
-	// Admit bounds the requests of HTTP/2 that are under way: it refuses one, or counts it until done is called. nil admits all.
-	Admit func(context.Context) (done func(), err error)
+	// Budget bounds the open requests of HTTP/2, and the memory of streamed responses.
+	Budget *budget.Budget
 	// CORS says that the caller adds CORS headers: those of the members are dropped, since browsers take no two.
 	CORS bool
 	// CheckCluster has a client URL asked for its cluster and its leader, before requests are sent to it.
@@ -86,8 +86,7 @@ type Proxy struct {
 	transport *http.Transport
 	forward   http.Handler
 	metrics   *metrics
-	budget    *budget.Budget // for requests that bring no account in that of their port
-	pace      time.Duration  // paceTimeout
+	pace      time.Duration // paceTimeout
 
 	// gRPC has its own order of members, and its own way to them.
 	rpcEndpoints endpoints
@@ -115,7 +114,7 @@ func New(ctx context.Context, cfg Config) (*Proxy, error) {
 	p := &Proxy{
 		cfg: cfg, log: cfg.Logger, file: newClusterFile(cfg.FS, cfg.DataDir),
 		transport: newTransport(cfg), rpcTransport: newRPCTransport(cfg), metrics: newMetrics(), pace: paceTimeout,
-		looked: make(chan struct{}), hurry: make(chan struct{}, 1), budget: budget.New(budget.Options{}),
+		looked: make(chan struct{}), hurry: make(chan struct{}, 1),
 		rpcEndpoints: endpoints{rpc: true},
 	}
 	known, found, err := p.file.load()

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host/fsys"
+	"pando/internal/security/budget"
 )
 
 // logged keeps what an HTTP server complains about.
@@ -34,6 +35,7 @@ func FuzzRequest(f *testing.F) {
 	defer backend.Close()
 	p, err := New(f.Context(), Config{
 		FS: fsys.OS, DataDir: f.TempDir(), Logger: zap.NewNop(), RefreshInterval: time.Minute, DialTimeout: time.Second,
+		Budget: budget.New(budget.Options{}),
 		Ask: func(context.Context, string) (Cluster, error) {
 			return Cluster{ID: 1, PeerURLs: []string{"peer"}, ClientURLs: []string{backend.URL}}, nil
 		},

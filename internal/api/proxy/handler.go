@@ -28,13 +28,13 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.metrics.come(r)
-	if r.ProtoMajor == 2 && p.cfg.Admit != nil {
-		done, err := p.cfg.Admit(r.Context())
-		if err != nil {
+	account := p.cfg.Budget.Account(r.Context())
+	if r.ProtoMajor == 2 {
+		if err := account.OpenStream(); err != nil {
 			refuseOneMore(w, r, err)
 			return
 		}
-		defer done()
+		defer account.CloseStream()
 	}
 	if !isWebSocket(r) { // only a WebSocket has its token there
 		delete(r.Header, "Cookie") // with HTTP/2 a watch would keep much more of them than the client has sent
@@ -61,7 +61,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		forward(w, r)
 		return
 	}
-	whole := framing.NewWriter(w, p.budget.Account(r.Context()))
+	whole := framing.NewWriter(w, account)
 	defer whole.Close()
 	forward(whole, r)
 	whole.Finish()

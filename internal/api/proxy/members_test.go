@@ -16,6 +16,7 @@ import (
 
 	"pando/internal/host/fsys"
 	"pando/internal/host/fsys/fsystest"
+	"pando/internal/security/budget"
 	"pando/test/harness/timing"
 )
 
@@ -57,6 +58,7 @@ func follow(t *testing.T, dir string, c *cluster, first ...string) *Proxy {
 	t.Helper()
 	p, err := New(t.Context(), Config{
 		FS: fsys.OS, DataDir: dir, Ask: c.ask, Logger: zap.NewNop(), FailureWait: time.Minute, RefreshInterval: time.Millisecond,
+		Budget:    budget.New(budget.Options{}),
 		Bootstrap: func(context.Context) ([]string, error) { return first, nil },
 	})
 	if err != nil {

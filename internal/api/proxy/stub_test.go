@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"pando/internal/host/fsys"
+	"pando/internal/security/budget"
 	"pando/test/harness/server"
 )
 
@@ -136,6 +137,7 @@ func start(t *testing.T, change func(*Config), urls ...string) (*Proxy, string) 
 		FS: fsys.OS, DataDir: t.TempDir(), Ask: c.ask, Logger: zap.NewNop(),
 		Bootstrap:   func(context.Context) ([]string, error) { return []string{"peer"}, nil },
 		FailureWait: time.Minute, RefreshInterval: time.Minute, DialTimeout: time.Minute,
+		Budget: budget.New(budget.Options{}),
 	}
 	if change != nil {
 		change(&cfg)

@@ -23,6 +23,7 @@ import (
 	"pando/internal/api/proxy"
 	"pando/internal/host"
 	"pando/internal/network/urls"
+	"pando/internal/security/budget"
 	"pando/test/harness/must"
 )
 
@@ -124,6 +125,7 @@ func serve(t *testing.T, port *http.Server, l net.Listener) {
 func startProxy(t *testing.T, n network, members []string) (endpoints []string) {
 	cfg := proxy.Config{
 		FS: host.FS(), DataDir: t.TempDir(), Logger: zap.NewNop(), FailureWait: 5 * time.Second, RefreshInterval: time.Hour,
+		Budget:    budget.New(budget.Options{}),
 		Bootstrap: func(context.Context) ([]string, error) { return members, nil },
 		Ask: func(context.Context, string) (proxy.Cluster, error) {
 			return proxy.Cluster{ID: 1, PeerURLs: members, ClientURLs: members}, nil
