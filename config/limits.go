@@ -162,18 +162,14 @@ const (
 	fewFiles      = 20
 )
 
-// CheckFDLimit reads the process's limit of open files and returns how many client connections that leaves room for, and not
-// more than asked for, unless that is 0. A limit that leaves none is an *ExitError. Call it before listening.
-func CheckFDLimit(asked int) (connections int, err error) {
+// CheckFDLimit reads the process's limit of open files and returns how many client connections that leaves room for.
+// A limit that leaves none is an *ExitError. Call it before listening.
+func CheckFDLimit() (connections int, err error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return 0, refuse("cannot read the file descriptor limit: %v", err)
 	}
-	connections, err = connectionsWithin(uint64(limit.Cur)) // signed on FreeBSD
-	if asked > 0 {
-		connections = min(connections, asked)
-	}
-	return connections, err
+	return connectionsWithin(uint64(limit.Cur)) // signed on FreeBSD
 }
 
 func connectionsWithin(limit uint64) (int, error) {

@@ -26,16 +26,3 @@ func TestLimits(t *testing.T) {
 		ended(t, err, 1, args[0][1:]+"["+args[1]+"] must be from ")
 	}
 }
-
-// TestConnectionsAskedFor: more than the open files allow are not granted.
-func TestConnectionsAskedFor(t *testing.T) {
-	all, err := CheckFDLimit(0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for asked, want := range map[int]int{1: 1, all + 1: all} {
-		if got, err := CheckFDLimit(asked); got != want || err != nil {
-			t.Errorf("%d asked for: %d and %v, want %d", asked, got, err, want)
-		}
-	}
-}

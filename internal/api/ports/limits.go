@@ -26,7 +26,7 @@ func moreConnections(cfg *config.Config) int {
 // clientConnections is the limit of the client port. A member leaves descriptors for moreConnections
 // in both directions, unless that would take more than half of them.
 func clientConnections(cfg *config.Config, kind Kind) (int, error) {
-	n, err := config.CheckFDLimit(0)
+	n, err := config.CheckFDLimit()
 	if kind == Proxy { // each client may need a connection to a member
 		n = max(1, n/2)
 	} else {
