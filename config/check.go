@@ -1,9 +1,6 @@
 package config
 
-import (
-	"math"
-	"strings"
-)
+import "strings"
 
 // maxElection is etcd's limit of --election-timeout in milliseconds.
 const maxElection = 50_000
@@ -35,10 +32,6 @@ func (f *flags) checkNumbers() error {
 		return contradiction("-election-timeout[%dms] should be at least as 5 times as -heartbeat-interval[%dms]", f.election, f.heartbeat)
 	case f.election > maxElection:
 		return contradiction("-election-timeout[%dms] is too long, and should be set less than %dms", f.election, maxElection)
-	case f.maxSnapshots > math.MaxInt32:
-		return contradiction("-max-snapshots[%d] is too large; 0 keeps all", f.maxSnapshots)
-	case f.maxWALs > math.MaxInt32:
-		return contradiction("-max-wals[%d] is too large; 0 keeps all", f.maxWALs)
 	case f.cfg.EventHistory < MinEventHistory || f.cfg.EventHistory > maxEventHistory:
 		return contradiction("-event-history[%d] must be from %d to %d", f.cfg.EventHistory, MinEventHistory, maxEventHistory)
 	}
