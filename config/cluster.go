@@ -9,10 +9,8 @@ import (
 	"pando/internal/network/urls"
 )
 
-// defaultCluster is the --initial-cluster that nobody wrote: the named member alone, at the default peer URLs.
-func defaultCluster(name string) string {
-	return printCluster([]Member{{Name: name, PeerURLs: SplitList(defaultPeerURLs)}})
-}
+// defaultCluster is the --initial-cluster that nobody wrote: the default name alone, at the default peer URLs.
+var defaultCluster = printCluster([]Member{{Name: defaultName, PeerURLs: SplitList(defaultPeerURLs)}})
 
 // peerPlace is where peer URLs are read that are not this member's alone.
 var peerPlace = urls.Place{Port: "2380"}
@@ -69,7 +67,7 @@ func printCluster(members []Member) string {
 // clusterGiven reports whether somebody has written an --initial-cluster with anything in it but the default, which stands for
 // this member whatever its name is.
 func (f *flags) clusterGiven() bool {
-	return SplitList(f.initialCluster) != nil && f.initialCluster != defaultCluster(defaultName)
+	return SplitList(f.initialCluster) != nil && f.initialCluster != defaultCluster
 }
 
 // cluster decides who the first members are, and under which URLs the others reach this one. Without

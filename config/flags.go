@@ -155,10 +155,9 @@ func (f *flags) memberFlags(s *flag.FlagSet) {
 	s.Var(&f.election, "election-timeout",
 		"`Milliseconds` without a heartbeat before a member starts an election. Must be at least 5 times "+
 			"--heartbeat-interval.")
-	f.listenPeer = mustURLs(defaultPeerURLs)
+	f.listenPeer = urlList{texts: SplitList(defaultPeerURLs), port: "2380"}
 	s.Var(&f.listenPeer, "listen-peer-urls", "`URLs` to listen on for other members.")
-	f.listenClient = mustURLs(defaultClientURLs)
-	f.listenClient.files = true
+	f.listenClient = urlList{texts: SplitList(defaultClientURLs), port: "2379", files: true}
 	s.Var(&f.listenClient, "listen-client-urls",
 		"`URLs` to listen on for clients. unix://FILE is a unix socket, and unixs://FILE is a unix socket "+
 			"with TLS. Only the user who runs the server can connect to a socket, unless you chmod it.")
@@ -169,14 +168,13 @@ func (f *flags) clusterFlags(s *flag.FlagSet) {
 	s.BoolVar(&f.cfg.Repair, "repair", false,
 		"If this member's data is damaged or lost, replace it with a copy from the cluster. Default: false, "+
 			"but true with --init or --join.")
-	f.advertiseClient = mustURLs(defaultClientURLs)
-	f.advertiseClient.files = true
+	f.advertiseClient = urlList{texts: SplitList(defaultClientURLs), port: "2379", files: true}
 	s.Var(&f.advertiseClient, "advertise-client-urls",
 		"`URLs` at which clients reach this member. Default: the URLs of --listen-client-urls.")
-	f.advertisePeer = mustURLs(defaultPeerURLs)
+	f.advertisePeer = urlList{texts: SplitList(defaultPeerURLs), port: "2380"}
 	s.Var(&f.advertisePeer, "initial-advertise-peer-urls",
 		"`URLs` at which other members reach this member. Default: the URLs of --listen-peer-urls.")
-	s.StringVar(&f.initialCluster, "initial-cluster", defaultCluster(defaultName),
+	s.StringVar(&f.initialCluster, "initial-cluster", defaultCluster,
 		"The initial `members` of the cluster, as name=URL,name=URL. Ignored once the member has data. "+
 			"Default: only this member.")
 	f.clusterState = choice{value: "new", of: []string{"new", "existing"}}

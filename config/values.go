@@ -98,13 +98,6 @@ func namesSocket(text string) bool {
 	return err == nil && isFile(u)
 }
 
-// mustURLs is for the defaults, which are constants. The first port is the usual one.
-func mustURLs(text string) urlList {
-	l := urlList{texts: SplitList(text)}
-	l.port = mustParse(l.read("")[0]).Port()
-	return l
-}
-
 // mustParse is for URLs that have been read before.
 func mustParse(text string) *url.URL {
 	u, err := url.Parse(text)
