@@ -72,10 +72,7 @@ func (f *flags) outputFlags(s *flag.FlagSet) {
 
 // logOutputsTo fills in where the log goes.
 func (f *flags) logOutputsTo(c *Config) {
-	c.LogOutputs = f.logOutputs
-	if f.given("log-output") && !f.given("log-outputs") {
-		c.LogOutputs = f.logOutput
-	}
+	c.LogOutputs = newerSpelling(f, "log-outputs", f.logOutputs, f.logOutput)
 	if len(c.LogOutputs) == 0 {
 		c.LogOutputs = []string{logging.Stderr}
 	}
