@@ -62,6 +62,9 @@ type Config struct {
 	Offsite Offsite
 	Tracing Tracing
 
+	// LimitsPings says that a setting asks for MinPing, whose default does not hold on a TLS port that also serves HTTP.
+	LimitsPings bool
+
 	Enrollment Enrollment
 	Voting     Voting
 	Repair     bool // a damaged or emptied member replaces itself
@@ -100,7 +103,6 @@ type Config struct {
 
 	// For the hints of CheckBootstrap: which of its flags were left alone.
 	defaultCluster, defaultPeerURLs bool
-	limitsPings                     bool   // see LimitsPings
 	unusedDiscovery                 string // see CheckDiscovery
 	openedPort                      error  // see CheckTakeover
 
@@ -277,7 +279,7 @@ func (f *flags) convert() *Config {
 	c.ProxyMode, c.Proxy = f.proxy.value != "off", f.proxyConfig()
 	c.Discovery.FallBackToProxy = f.discoveryFallback.value == "proxy"
 	c.APIs = f.apis()
-	c.limitsPings = f.given("grpc-keepalive-min-time") && f.v3.minPing > 0
+	c.LimitsPings = f.given("grpc-keepalive-min-time") && f.v3.minPing > 0
 	c.UI = f.ui.value
 	c.LogFormat = f.logFormat.value
 	c.SlowRequest = f.slowRequest.duration()

@@ -37,10 +37,6 @@ type V3 struct {
 	BcryptCost   int
 }
 
-// LimitsPings reports whether the operator has asked for MinPing. Its default does not hold on a TLS
-// port that also serves HTTP.
-func (c *Config) LimitsPings() bool { return c.limitsPings }
-
 // v3Flags are the values of the flags, as given. The experimental ones count where the others are not given.
 type v3Flags struct {
 	enable                                 bool

@@ -98,7 +98,7 @@ func (p *securePort) routeHTTP2(c *secureConn) {
 	switch {
 	case !isRPC:
 		p.port.sniffed.HandOver(c)
-	case p.onlyRPC || p.port.cfg.LimitsPings():
+	case p.onlyRPC || p.port.cfg.LimitsPings:
 		p.port.toRPC.HandOver(secureRPCConn{c})
 	default: // etcd serves such a port through net/http, which does not count pings
 		p.port.anyPings.HandOver(secureRPCConn{c})
