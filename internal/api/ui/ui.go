@@ -68,7 +68,7 @@ type handler struct {
 type Options struct {
 	ReadOnly bool      // no changes
 	V3       func() V3 // asked each time the page is opened
-	// Guards is asked each time too, and may be nil. It returns nothing while there are no passwords,
+	// Guards is asked each time too. It returns nothing while there are no passwords,
 	// and the page then does not ask who its user is. Its words are "v2" and "v3" for an API with
 	// passwords, "shares" if a directory is shared, and "ca" if the cluster has its own CA.
 	Guards func() []string
@@ -133,10 +133,7 @@ func (h *handler) add(name string, text []byte) {
 
 // page returns index.html with the marks that hold now. There are only a few combinations.
 func (h *handler) page() *file {
-	marks := struct{ v3, guards string }{v3: string(h.options.V3())}
-	if h.options.Guards != nil {
-		marks.guards = strings.Join(h.options.Guards(), " ")
-	}
+	marks := struct{ v3, guards string }{string(h.options.V3()), strings.Join(h.options.Guards(), " ")}
 	page, found := h.pages.Load(marks)
 	if !found {
 		text := strings.NewReplacer(

@@ -29,7 +29,8 @@ func get(t *testing.T, h http.Handler, path string, headers ...string) (*http.Re
 }
 
 func page(readOnly bool) http.Handler {
-	return Handler(Options{ReadOnly: readOnly, V3: func() V3 { return V3Unused }}, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
+	o := Options{ReadOnly: readOnly, V3: func() V3 { return V3Unused }, Guards: func() []string { return nil }}
+	return Handler(o, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
 }
 
 // TestFirstView: the page and each file that it names are there, are little together, and name no other host. The browser loads
