@@ -1,11 +1,12 @@
 package keyspace
 
 import (
-	"cmp"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"path"
+	"reflect"
 	"sync"
 
 	"pando/client"
@@ -15,110 +16,46 @@ import (
 // spilledAnswer takes the nodes out of an answer while it arrives. It is still one answer, so it is of
 // one index, and the server does not wait for whoever uses the keys.
 type spilledAnswer struct {
-	past   bool
-	tokens *json.Decoder
-	begun  int         // nodes
-	below  *spill.List // in the order of the answer, with their depth and whether they have nodes
+	past  bool
+	begun int         // nodes
+	below *spill.List // in the order of the answer, with their depth and whether they have nodes
 }
-
-var errNoListing = errors.New("the answer is no listing of keys")
 
 // decode implements endpoint.Decoder. What is left of the answer has only the top node.
+// json.DefaultOptionsV1 must not be among the options, because it reads the whole answer first.
 func (a *spilledAnswer) decode(body io.Reader, into any) error {
-	a.tokens, a.below = json.NewDecoder(body), &spill.List{}
-	rest := map[string]any{}
-	err := a.fields(func(name string) (err error) {
-		if name == "node" {
-			rest[name], _, err = a.node(0)
-			return err
-		}
-		rest[name] = new(json.RawMessage)
-		return a.tokens.Decode(rest[name])
-	})
-	switch {
-	case err == io.EOF:
-		return io.ErrUnexpectedEOF
-	case err != nil:
-		return err
-	case rest["node"] == nil && !a.past:
-		return errNoListing
+	a.below = &spill.List{}
+	err := json.UnmarshalRead(body, into, json.WithUnmarshalers(json.UnmarshalFromFunc(a.spillNodes)),
+		jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+	if err != nil { // or the next server's response would be merged with this part
+		reflect.ValueOf(into).Elem().SetZero()
 	}
-	text, _ := json.Marshal(rest) // it was JSON before
-	return json.Unmarshal(text, into)
-}
-
-// elements calls read for each element of a list or an object, which may be null.
-func (a *spilledAnswer) elements(opening json.Delim, read func() error) error {
-	first, err := a.tokens.Token()
-	if first == nil {
-		return err
-	}
-	if first != opening {
-		return errNoListing
-	}
-	for a.tokens.More() {
-		if err := read(); err != nil {
-			return err
-		}
-	}
-	_, err = a.tokens.Token()
 	return err
 }
 
-func (a *spilledAnswer) fields(read func(name string) error) error {
-	return a.elements('{', func() error {
-		token, err := a.tokens.Token()
-		if name, ok := token.(string); ok {
-			return read(name)
-		}
-		return cmp.Or(err, errNoListing)
-	})
-}
-
-func (a *spilledAnswer) node(depth int) (n *client.Node, full bool, err error) {
-	n, before := &client.Node{}, a.begun
-	err = a.fields(func(name string) error {
-		if name == "nodes" {
-			return a.elements('[', func() error { return a.child(depth + 1) })
-		}
-		return a.tokens.Decode(fieldOf(n, name))
-	})
-	return n, a.begun > before, err
-}
-
-func (a *spilledAnswer) child(depth int) error {
-	a.begun++
-	rank := spill.Rank(a.begun)
-	n, full, err := a.node(depth)
-	if n.Decode(); a.past { // as in client.GetAt
-		n.TTL = TTLOfCopy(n)
+// spillNodes decodes the nodes of a directory into a.below, and leaves the directory without any.
+func (a *spilledAnswer) spillNodes(d *jsontext.Decoder, _ *client.Nodes) error {
+	if d.PeekKind() != '[' {
+		return errors.ErrUnsupported // package json then accepts null, and refuses anything else
 	}
-	a.below.Add(rank, spill.Item{Node: n, Number: depth, Flag: full})
+	if _, err := d.ReadToken(); err != nil {
+		return err
+	}
+	depth := d.StackDepth() / 2 // each directory opens an object and an array
+	for d.PeekKind() != ']' {
+		a.begun++
+		n, place := &client.Node{}, a.begun
+		if err := json.UnmarshalDecode(d, n); err != nil {
+			return err
+		}
+		n.Decode()
+		if a.past { // as in client.GetAt
+			n.TTL = TTLOfCopy(n)
+		}
+		a.below.Add(spill.Rank(place), spill.Item{Node: n, Number: depth, Flag: a.begun > place})
+	}
+	_, err := d.ReadToken()
 	return err
-}
-
-func fieldOf(n *client.Node, name string) any {
-	switch name {
-	case "key":
-		return &n.Key
-	case "key64":
-		return &n.Key64
-	case "value":
-		return &n.Value
-	case "value64":
-		return &n.Value64
-	case "dir":
-		return &n.Dir
-	case "ttl":
-		return &n.TTL
-	case "expiration":
-		return &n.Expiration
-	case "createdIndex":
-		return &n.CreatedIndex
-	case "modifiedIndex":
-		return &n.ModifiedIndex
-	}
-	return new(json.RawMessage)
 }
 
 // complete adds the nodes to the listing of the top one.
