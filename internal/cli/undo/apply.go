@@ -125,7 +125,7 @@ func (p *Plan) applySwaps(ctx context.Context, space keyspace.Space, done func(C
 // apply makes all changes, the removals first.
 func (p *Plan) apply(ctx context.Context, space keyspace.Space, done func(Change, error) error) error {
 	if v2, ok := space.(*keyspace.V2); ok {
-		return p.applyV2(ctx, v2.Client, done)
+		return p.applyV2(ctx, v2, done)
 	}
 	var writes []keyspace.Write
 	changes := map[string]Change{}
@@ -139,8 +139,9 @@ func (p *Plan) apply(ctx context.Context, space keyspace.Space, done func(Change
 	})
 }
 
-func removes(c Change) bool   { return c.Then == nil && !c.Now.Dir }
-func writesKey(c Change) bool { return c.Then != nil && !c.Implied }
+func removes(c Change) bool    { return c.Then == nil && !c.Now.Dir }
+func removesDir(c Change) bool { return c.Then == nil && c.Now.Dir }
+func writesKey(c Change) bool  { return c.Then != nil && !c.Implied }
 
 func (p *Plan) only(keep func(Change) bool) []Change {
 	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return !keep(c) })
@@ -148,9 +149,9 @@ func (p *Plan) only(keep func(Change) bool) []Change {
 
 // applyV2 goes in rounds, within which the order does not matter: the keys that are removed, the
 // directories from the deepest level up, and what is written.
-func (p *Plan) applyV2(ctx context.Context, c *client.Client, done func(Change, error) error) error {
+func (p *Plan) applyV2(ctx context.Context, v2 *keyspace.V2, done func(Change, error) error) error {
 	levels := map[int][]Change{}
-	for _, ch := range p.only(func(ch Change) bool { return ch.Then == nil && ch.Now.Dir }) {
+	for _, ch := range p.only(removesDir) {
 		depth := strings.Count(ch.Now.Key, "/")
 		levels[-depth] = append(levels[-depth], ch)
 	}
@@ -159,7 +160,7 @@ func (p *Plan) applyV2(ctx context.Context, c *client.Client, done func(Change, 
 		rounds = append(rounds, levels[level])
 	}
 	for _, round := range append(rounds, p.only(writesKey)) {
-		if err := applyRound(ctx, c, round, done); err != nil {
+		if err := applyRound(ctx, v2, round, done); err != nil {
 			return err
 		}
 	}
@@ -170,7 +171,7 @@ func (p *Plan) applyV2(ctx context.Context, c *client.Client, done func(Change, 
 // the writes of other clients to get into the next one.
 const writers = 64
 
-func applyRound(ctx context.Context, c *client.Client, round []Change, done func(Change, error) error) error {
+func applyRound(ctx context.Context, v2 *keyspace.V2, round []Change, done func(Change, error) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var mu sync.Mutex // guards done
@@ -182,7 +183,7 @@ func applyRound(ctx context.Context, c *client.Client, round []Change, done func
 		}
 		running.Go(func() {
 			defer func() { <-slots }()
-			err := applyPatiently(ctx, c, ch)
+			err := applyPatiently(ctx, v2, ch)
 			mu.Lock()
 			defer mu.Unlock()
 			if err := done(ch, err); err != nil {
@@ -201,11 +202,11 @@ const (
 )
 
 // applyPatiently repeats a write whose outcome is unknown, which its condition makes safe.
-func applyPatiently(ctx context.Context, c *client.Client, ch Change) error {
+func applyPatiently(ctx context.Context, v2 *keyspace.V2, ch Change) error {
 	for attempt := 1; ; attempt++ {
-		err := applyOne(ctx, c, ch)
+		err := applyOne(ctx, v2, ch)
 		if keyspace.Overtaken(err) {
-			err = checkDone(ctx, c, ch)
+			err = checkDone(ctx, v2.Client, ch)
 		}
 		if err == nil || err == ErrChanged || client.IsRefusal(err) || attempt == attempts {
 			return err
@@ -216,18 +217,11 @@ func applyPatiently(ctx context.Context, c *client.Client, ch Change) error {
 	}
 }
 
-func applyOne(ctx context.Context, c *client.Client, ch Change) (err error) {
-	switch n := ch.Node(); {
-	case ch.Now == nil:
-		_, err = c.Set(ctx, n.Key, n.Value, client.SetOptions{Dir: n.Dir, Exist: client.Absent})
-	case ch.Then != nil:
-		_, err = c.Set(ctx, n.Key, n.Value, client.SetOptions{PrevIndex: ch.Now.ModifiedIndex})
-	case !n.Dir:
-		_, err = c.Delete(ctx, n.Key, client.DeleteOptions{PrevIndex: n.ModifiedIndex})
-	default:
-		err = removeDirectory(ctx, c, n)
+func applyOne(ctx context.Context, v2 *keyspace.V2, ch Change) error {
+	if removesDir(ch) {
+		return removeDirectory(ctx, v2.Client, ch.Now)
 	}
-	return err
+	return v2.WriteOne(ctx, keyspace.Replacing(ch.Now, ch.Then))
 }
 
 // removeDirectory removes one that is empty. The API has no condition for that, and would remove a
