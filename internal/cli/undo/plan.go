@@ -3,7 +3,6 @@ package undo
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"pando/client"
 	"pando/internal/cli/keyspace"
@@ -50,9 +49,8 @@ func NewPlan(dir string, now, then *Side) (*Plan, error) {
 		}
 		a, b := pair.A, pair.B
 		key := Change{Now: a, Then: b}.Node().Key
-		hidden := strings.Contains(strings.TrimPrefix(key, strings.TrimSuffix(dir, "/")), "/_")
 		switch {
-		case hidden && (now.noHidden || then.noHidden): // one side cannot tell
+		case keyspace.HiddenIn(key, dir) && (now.noHidden || then.noHidden): // one side cannot tell
 		case leased(a) || leased(b) || now.expires(key) || then.expires(key):
 			if a != nil {
 				keyspace.MarkAbove(staying, key)
