@@ -70,6 +70,20 @@ func Map[A, B any](stream iter.Seq2[A, error], convert func(A) (B, bool)) iter.S
 	}
 }
 
+// Checked is a stream that calls check before it yields an element, and ends if check fails.
+func Checked[T any](stream iter.Seq2[T, error], check func(T) error) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for one, err := range stream {
+			if err == nil {
+				err = check(one)
+			}
+			if !yield(one, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
 // Sort orders nodes by their keys, and returns them.
 func Sort(nodes []*client.Node) []*client.Node {
 	slices.SortFunc(nodes, func(a, b *client.Node) int { return cmp.Compare(a.Key, b.Key) })

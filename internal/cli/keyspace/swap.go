@@ -118,19 +118,16 @@ func (s *Swap) stepByStep(ctx context.Context, space Space) error {
 // leavesFirst lists the removals. That of a directory has no condition, and would take a key of the
 // same name, so it looks first.
 func (s *Swap) leavesFirst(ctx context.Context, space Space) iter.Seq2[Write, error] {
-	return func(yield func(Write, error) bool) {
-		for _, w := range slices.Backward(s.Removals) {
-			var err error
-			if w.Dir {
-				var there *client.Response
-				there, err = space.Get(ctx, w.Key, client.GetOptions{Quorum: true})
-				if err == nil && there.Node.CreatedIndex != w.CreatedIndex {
-					err = Exists(w.Key, there.Index)
-				}
-			}
-			if !yield(w, err) || err != nil {
-				return
-			}
+	removals := slices.Clone(s.Removals)
+	slices.Reverse(removals)
+	return Checked(Each(removals), func(w Write) error {
+		if !w.Dir {
+			return nil
 		}
-	}
+		there, err := space.Get(ctx, w.Key, client.GetOptions{Quorum: true})
+		if err == nil && there.Node.CreatedIndex != w.CreatedIndex {
+			return Exists(w.Key, there.Index)
+		}
+		return err
+	})
 }

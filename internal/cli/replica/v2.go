@@ -123,16 +123,8 @@ func (r *v2Replica) Write(ctx context.Context, writes iter.Seq2[keyspace.Write, 
 		return o.Finish(w, err)
 	}
 	r.refreshed = time.Now()
-	return r.V2.Write(ctx, func(yield func(keyspace.Write, error) bool) {
-		for w, err := range writes {
-			if err == nil {
-				err = r.refreshBetweenWrites(ctx)
-			}
-			if !yield(w, err) || err != nil {
-				return
-			}
-		}
-	}, tracking)
+	refresh := func(keyspace.Write) error { return r.refreshBetweenWrites(ctx) }
+	return r.V2.Write(ctx, keyspace.Checked(writes, refresh), tracking)
 }
 
 func (r *v2Replica) Repeat(ctx context.Context, writes []keyspace.Write) (written int, err error) {

@@ -164,17 +164,7 @@ func (m *mirroring) writeDifferences(ctx context.Context, c comparison) (summary
 		m.replica.Found(n)
 		return n, true
 	})
-	source := c.want
-	c.want = func(yield func(*client.Node, error) bool) {
-		for n, err := range source {
-			if err == nil {
-				err = m.replica.Track(ctx, n)
-			}
-			if !yield(n, err) || err != nil {
-				return
-			}
-		}
-	}
+	c.want = keyspace.Checked(c.want, func(n *client.Node) error { return m.replica.Track(ctx, n) })
 	if m.prune && !m.to.Flat() { // a key may have to replace a directory, or the reverse
 		summary, err = applyAndPrune(ctx, m.s.Console, "copying", c, client.Whatever)
 	} else {
