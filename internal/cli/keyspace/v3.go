@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
 	"pando/client"
@@ -116,25 +117,21 @@ type condition struct {
 func (c condition) swaps() bool { return c.value != "" || c.index != 0 }
 
 func (c condition) compares() (all []*pb.Compare) {
-	key := []byte(c.key)
-	if c.exist != client.Whatever {
-		result := pb.Compare_EQUAL
-		if c.exist == client.Present {
-			result = pb.Compare_GREATER
-		}
-		all = append(all, &pb.Compare{
-			Key: key, Target: pb.Compare_CREATE, Result: result, TargetUnion: &pb.Compare_CreateRevision{},
-		})
+	require := func(target clientv3.Cmp, relation string, value any) {
+		compare := clientv3.Compare(target, relation, value)
+		all = append(all, compare.GetCompare())
+	}
+	switch c.exist {
+	case client.Absent:
+		require(clientv3.CreateRevision(c.key), "=", 0)
+	case client.Present:
+		require(clientv3.CreateRevision(c.key), ">", 0)
 	}
 	if c.value != "" {
-		all = append(all, &pb.Compare{
-			Key: key, Target: pb.Compare_VALUE, TargetUnion: &pb.Compare_Value{Value: []byte(c.value)},
-		})
+		require(clientv3.Value(c.key), "=", c.value)
 	}
 	if c.index != 0 {
-		all = append(all, &pb.Compare{
-			Key: key, Target: pb.Compare_MOD, TargetUnion: &pb.Compare_ModRevision{ModRevision: int64(c.index)},
-		})
+		require(clientv3.ModRevision(c.key), "=", int64(c.index))
 	}
 	return all
 }
