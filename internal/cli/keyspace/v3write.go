@@ -109,11 +109,8 @@ func byRevision(events []Write) (groups [][]Write) {
 // half returns the length of a refused batch's first part. It splits a revision only if the batch has
 // no other.
 func (w *writer) half(batch []Write) int {
-	if !w.repeats {
-		return len(batch) / 2
-	}
 	groups := byRevision(batch)
-	if len(groups) == 1 {
+	if !w.repeats || len(groups) == 1 {
 		return len(batch) / 2
 	}
 	return len(slices.Concat(groups[:len(groups)/2]...))
