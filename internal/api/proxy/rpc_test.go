@@ -1,12 +1,15 @@
 package proxy
 
 import (
+	"crypto/tls"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"pando/internal/network/httpconn"
 )
 
 func onlyHTTP2() *http.Protocols {
@@ -27,6 +30,23 @@ func rpcMember(t *testing.T, answer func(w http.ResponseWriter, request []byte))
 	s.Start()
 	t.Cleanup(s.Close)
 	return s.URL, calls
+}
+
+// Package tlsconfig follows each connection to a member until the connection says that it is closed.
+func TestConnectionToAMemberTellsOfItsEnd(t *testing.T) {
+	url, _ := rpcMember(t, nil)
+	plain, err := connect(Config{})(t.Context(), "tcp", mustParse(t, url).Host)
+	if err != nil {
+		t.Fatal(err)
+	}
+	teller, ok := plain.(httpconn.ClosedTeller)
+	if !ok || teller.Closed() {
+		t.Fatal("a new connection does not say that it is open")
+	}
+	tls.Client(plain, &tls.Config{}).Close()
+	if !teller.Closed() {
+		t.Error("the connection does not say that it is closed")
+	}
 }
 
 // startRPC starts a proxy that tries the members in this order. The result makes a call, and returns its answer and status.

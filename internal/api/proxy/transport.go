@@ -54,7 +54,17 @@ type memberConn struct {
 	net.Conn
 	read, write time.Duration
 	written     atomic.Int64 // bytes
+	closed      atomic.Bool
 }
+
+// Close implements net.Conn.
+func (c *memberConn) Close() error {
+	c.closed.Store(true)
+	return c.Conn.Close()
+}
+
+// Closed implements httpconn.ClosedTeller. Only this lets a revocation list forget a connection of HTTP/2.
+func (c *memberConn) Closed() bool { return c.closed.Load() }
 
 func (c *memberConn) Read(b []byte) (int, error) {
 	if c.read > 0 {

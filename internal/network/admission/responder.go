@@ -12,7 +12,7 @@ import (
 // etcd and every release of Pando name their cluster in the responses to raft's requests, to a peer.Route
 // and to /members. The check guards against accidents. Only peer TLS guards against a forger.
 
-// CheckResponder returns a *Foreign unless a member of the cluster has sent the response. cluster must not be 0.
+// CheckResponder returns a *ForeignResponder unless a member of the cluster has sent the response. cluster must not be 0.
 func CheckResponder(cluster uint64, resp *http.Response) error {
 	named := ClusterOf(resp)
 	if named == cluster {

@@ -77,7 +77,7 @@ func (r Response) FromMember() bool {
 	return r.Header.Get("X-Etcd-Cluster-Id") != "" || r.Header.Get("X-Etcd-Index") != "" || ownBody.MatchString(r.Body)
 }
 
-// peekBytes is how much of a body Head returns.
+// peekBytes is how much of a body StartOfBody returns.
 const peekBytes = 512
 
 // PeekResponse describes a response, whose body can still be read whole. It waits only for an error's body.

@@ -38,7 +38,8 @@ func (s *Source) Client() *tls.Config {
 // certificate of ours that is refused, is logged now and then, with what to do about it. HTTP/2 is not offered.
 func (s *Source) DialTLS(connect Dial) Dial { return s.dialTLS(connect, nil) }
 
-// DialHTTP2 is DialTLS for HTTP/2, which net/http speaks only on a bare *tls.Conn.
+// DialHTTP2 is DialTLS for HTTP/2, which net/http speaks only on a bare *tls.Conn. So connect has to
+// return an httpconn.ClosedTeller, or Enforce keeps the connection in memory after its end.
 func (s *Source) DialHTTP2(connect Dial) Dial {
 	dial := s.dialTLS(connect, []string{"h2"})
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
