@@ -1,8 +1,8 @@
 package diskspace
 
 import (
-	"crypto/rand"
 	"io"
+	"math/rand/v2"
 	"os"
 	"syscall"
 
@@ -55,7 +55,11 @@ func occupy(f fsys.File, size int64) error {
 	if err := allocate(f, 0, size); fsys.NoRoom(err) || err == nil && occupied(f) >= size {
 		return err
 	}
-	noise := io.LimitReader(rand.Reader, size)
+	var seed [32]byte
+	for i := range seed {
+		seed[i] = byte(rand.Uint32())
+	}
+	noise := io.LimitReader(rand.NewChaCha8(seed), size)
 	if _, err := io.CopyBuffer(io.NewOffsetWriter(f, 0), noise, make([]byte, min(size, 1<<20))); err != nil {
 		return err
 	}
