@@ -178,8 +178,7 @@ func checkNew(cfg Config, l layout) error {
 	if err != nil {
 		return err
 	}
-	// create writes the note before the log. If the noted log had ever existed, checkNoLog would have refused.
-	if s != nil && s.path != datadir.Absolute(noteFile(l)) {
+	if s != nil && !noteOfInterruptedStart(cfg, l, s) {
 		return fmt.Errorf("%w: there is no member in %s, but %s. To begin with an empty server, choose an empty directory", ErrDataDir, cfg.DataDir, s)
 	}
 	for _, dir := range roots {
@@ -189,4 +188,11 @@ func checkNew(cfg Config, l layout) error {
 		}
 	}
 	return nil
+}
+
+// noteOfInterruptedStart reports whether a stray is the member's own note of a log that create did not get to
+// make. The empty member/snap may be missing from a copy, but a member that has run also has a file of warnings.
+func noteOfInterruptedStart(cfg Config, l layout, s *stray) bool {
+	_, err := cfg.FS.Stat(filepath.Join(l.member, datadir.Warnings))
+	return s.path == datadir.Absolute(noteFile(l)) && errors.Is(err, fs.ErrNotExist)
 }

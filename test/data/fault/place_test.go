@@ -177,3 +177,20 @@ func TestDirectoryOfAnImage(t *testing.T) {
 		}
 	}
 }
+
+// Some tools copy no empty directories, and member/snap is empty until the first snapshot.
+func TestMissingLogIsNoticedWithoutTheDirectoryOfSnapshots(t *testing.T) {
+	t.Parallel()
+	logDir := filepath.Join(t.TempDir(), "log")
+	o := server.Options{Args: []string{"--wal-dir", logDir}}
+	s := server.Start(t, o)
+	server.Put(t, s.Endpoint, "/a", "1")
+	o.Dir = s.Dir
+	must.Succeed(t, s.Stop(), os.Rename(logDir, logDir+".away"), os.Remove(filepath.Join(o.Dir, "member", "snap")))
+	refusedWith(t, o, "says where the log of a member is")
+
+	must.Succeed(t, os.RemoveAll(logDir), os.Rename(logDir+".away", logDir))
+	if got := server.Get(t, server.Start(t, o).Endpoint+"/v2/raw/a"); got != "1" {
+		t.Errorf("got %q", got)
+	}
+}
