@@ -50,6 +50,38 @@ func TestRestoreDoesNotGoBackBehindAnEarlierRestore(t *testing.T) {
 	}
 }
 
+func TestSnapshotWithoutV2KeysKeepsTheIndexOfAnEarlierRestore(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "set --v3 /a 1")
+	var token uint64
+	for range 2 {
+		dir := newPath(t) // a new disk shows nothing of the earlier restore
+		pando(t, "restore", saved(t, s), "--data-dir", dir)
+		s = server.Start(t, server.Options{Dir: dir})
+		next := server.Put(t, s.Endpoint, "/lock", "held").Node.ModifiedIndex
+		if next <= token {
+			t.Errorf("index %d follows index %d", next, token)
+		}
+		token = next
+		clitest.Run(t, s, "rm /lock")
+	}
+}
+
+// These are the flags of the manual's restore for Kubernetes.
+func TestRestoreOfOnlyV3CanBeRepeatedWithARaisedRevision(t *testing.T) {
+	t.Parallel()
+	s, dir := server.Start(t, server.Options{}), newPath(t)
+	clitest.Run(t, s, "set --v3 /a 1")
+	restore := []string{"restore", saved(t, s), "--data-dir", dir, "--name", "m",
+		"--initial-advertise-peer-urls", "http://" + server.FreeAddr(t)}
+	raised := append(restore, "--bump-revision", "1000000000", "--mark-compacted")
+	pando(t, raised...)
+	must.Succeed(t, os.Rename(dir, dir+".old"))
+	refused(t, "earlier restore", restore...)
+	pando(t, raised...)
+}
+
 // A member on a new disk sees no earlier restore, and so takes the default jump. If it formed one cluster
 // with the members that have followed the advice, their revisions would differ.
 func TestAdvisedRestoreFormsNoClusterWithADefaultRestore(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/internal/api/grpcserver"
+	"pando/internal/backup"
 	"pando/internal/network/httpconn"
 	"pando/internal/network/netaddr"
 	"pando/internal/security/access"
@@ -82,11 +83,11 @@ func (m *maintenanceServer) sendBoth(to *blobs) error {
 		return err
 	}
 	replaced := m.view().Replaced()
-	backup, err := m.options.Backup()
+	image, err := m.options.Backup()
 	if err != nil {
 		return err
 	}
-	whole := backup.Halves()
+	whole := image.Halves()
 	if err := m.allowV2Half(ctx); err != nil { // passwords may have been switched on meanwhile
 		return cmp.Or(err, whole.Close())
 	}
@@ -110,8 +111,12 @@ func (m *maintenanceServer) sendBoth(to *blobs) error {
 	return err
 }
 
-// hasV2Data reports whether a restore of the database alone would lose keys, users, roles or shares.
+// hasV2Data reports whether a restore of the database alone would lose keys, users, roles or shares,
+// or an index that the restore's jump might not pass.
 func hasV2Data(v *store.View) bool {
+	if v.Index >= backup.DefaultBump/2 {
+		return true
+	}
 	return v.HasKeys(store.KeysPrefix) || v.HasKeys("/2/users") || v.HasKeys("/2/roles") || len(v.Shares) > 0
 }
 
