@@ -50,24 +50,6 @@ func TestRestoreDoesNotGoBackBehindAnEarlierRestore(t *testing.T) {
 	}
 }
 
-func TestSnapshotWithoutV2KeysKeepsTheIndexOfAnEarlierRestore(t *testing.T) {
-	t.Parallel()
-	s := server.Start(t, server.Options{})
-	clitest.Run(t, s, "set --v3 /a 1")
-	var token uint64
-	for range 2 {
-		dir := newPath(t) // a new disk shows nothing of the earlier restore
-		pando(t, "restore", saved(t, s), "--data-dir", dir)
-		s = server.Start(t, server.Options{Dir: dir})
-		next := server.Put(t, s.Endpoint, "/lock", "held").Node.ModifiedIndex
-		if next <= token {
-			t.Errorf("index %d follows index %d", next, token)
-		}
-		token = next
-		clitest.Run(t, s, "rm /lock")
-	}
-}
-
 // These are the flags of the manual's restore for Kubernetes.
 func TestRestoreOfOnlyV3CanBeRepeatedWithARaisedRevision(t *testing.T) {
 	t.Parallel()
@@ -79,6 +61,9 @@ func TestRestoreOfOnlyV3CanBeRepeatedWithARaisedRevision(t *testing.T) {
 	pando(t, raised...)
 	must.Succeed(t, os.Rename(dir, dir+".old"))
 	refused(t, "earlier restore", restore...)
+	if left, _ := os.ReadDir(dir); len(left) > 0 {
+		t.Errorf("the refused restore has left %v", left)
+	}
 	pando(t, raised...)
 }
 

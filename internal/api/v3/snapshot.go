@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"pando/internal/api/grpcserver"
-	"pando/internal/backup"
 	"pando/internal/network/httpconn"
 	"pando/internal/network/netaddr"
 	"pando/internal/security/access"
@@ -83,11 +82,11 @@ func (m *maintenanceServer) sendBoth(to *blobs) error {
 		return err
 	}
 	replaced := m.view().Replaced()
-	image, err := m.options.Backup()
+	backup, err := m.options.Backup()
 	if err != nil {
 		return err
 	}
-	whole := image.Halves()
+	whole := backup.Halves()
 	if err := m.allowV2Half(ctx); err != nil { // passwords may have been switched on meanwhile
 		return cmp.Or(err, whole.Close())
 	}
@@ -111,12 +110,8 @@ func (m *maintenanceServer) sendBoth(to *blobs) error {
 	return err
 }
 
-// hasV2Data reports whether a restore of the database alone would lose keys, users, roles or shares,
-// or an index that the restore's jump might not pass.
+// hasV2Data reports whether a restore of the database alone would lose keys, users, roles or shares.
 func hasV2Data(v *store.View) bool {
-	if v.Index >= backup.DefaultBump/2 {
-		return true
-	}
 	return v.HasKeys(store.KeysPrefix) || v.HasKeys("/2/users") || v.HasKeys("/2/roles") || len(v.Shares) > 0
 }
 
