@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"pando/internal/wait"
-	"pando/raft/protofields"
 )
 
 var errBusy = &refusal{status: http.StatusServiceUnavailable, body: "another snapshot is being received"}
@@ -65,14 +64,19 @@ func (s *snapshotSlot) release() {
 
 // peekTerm returns the term of the message that begins at an offset, or 0. It consumes nothing: etcd
 // puts its whole tree into the message, which may be read only with the slot.
-func peekTerm(r *bufio.Reader, offset int) (term uint64) {
+func peekTerm(r *bufio.Reader, offset int) uint64 {
 	const termField, maxHead = 4, 4 * 11 // type, receiver, sender and term, each with its tag
 	head, _ := r.Peek(offset + maxHead)  // the next reader finds an early end
 	head = head[min(offset, len(head)):]
-	protofields.Each(head, func(field protowire.Number, v uint64, _ []byte) { // the last field may be cut off
-		if field == termField {
-			term = v
+	for {
+		field, kind, size := protowire.ConsumeField(head)
+		if size < 0 || kind != protowire.VarintType {
+			return 0
 		}
-	})
-	return term
+		if field == termField {
+			term, _ := protowire.ConsumeVarint(head[1:])
+			return term
+		}
+		head = head[size:]
+	}
 }
