@@ -23,6 +23,7 @@ type sideBySide struct {
 	options   [2]server.Options
 	servers   [2]*server.Server
 	restarted bool
+	swaps     int  // of the two directories
 	etcd33    bool // the etcd is 3.3 instead of 2.3.8
 }
 
@@ -205,8 +206,18 @@ func (s *sideBySide) restart() {
 		}
 	}
 	// On Pando's data, etcd 3.3 would take an index to raise the cluster's version.
-	if !s.etcd33 && s.random.IntN(2) == 0 {
+	swap := !s.etcd33 && s.random.IntN(2) == 0
+	if swap {
 		s.options[0].Dir, s.options[1].Dir = s.options[1].Dir, s.options[0].Dir
+		s.swaps++
+	}
+	// Once in each directory that etcd has run on, Pando takes an index to record that v3 is closed.
+	// A further start takes one at etcd.
+	if swap && s.swaps <= len(s.options) {
+		etcd := server.Start(s.t, s.options[1])
+		etcd.AwaitLog(s.t, "published")
+		_ = etcd.Stop()
+		index++
 	}
 	s.start()
 	s.index(index + 1)
