@@ -19,8 +19,8 @@ func (h *Handler) hintCleared(r *http.Request) string {
 	if h.QuietWatches || r.URL.Query().Has("waitTimeout") {
 		return " (its keys may have changed, so the client has to read them again; --event-history keeps more events)"
 	}
-	return " (all keys share the event history: --event-history keeps more events, and --quiet-watches " +
-		"can help, at a price: see docs/reference/api.md#watches-that-end-and-quiet-keys)"
+	return " (all keys share the event history: --quiet-watches can help, at the price that " +
+		"docs/reference/api.md#watches-that-end-and-quiet-keys names, and --event-history keeps more events)"
 }
 
 // Fail sends an error in the form of the keys API, for a request that another package serves.
