@@ -190,8 +190,9 @@ func checkNew(cfg Config, l layout) error {
 	return nil
 }
 
-// noteOfInterruptedStart reports whether a stray is the member's own note of a log that create did not get to
-// make. The empty member/snap may be missing from a copy, but a member that has run also has a file of warnings.
+// noteOfInterruptedStart reports whether a stray is this member's note of its log, and the member has never run.
+// create writes the note before the log, so a kill can leave only the note. The file of warnings shows that a
+// member has run. The directory member/snap does not, because a copy may omit it while it is empty.
 func noteOfInterruptedStart(cfg Config, l layout, s *stray) bool {
 	_, err := cfg.FS.Stat(filepath.Join(l.member, datadir.Warnings))
 	return s.path == datadir.Absolute(noteFile(l)) && errors.Is(err, fs.ErrNotExist)
