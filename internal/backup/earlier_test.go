@@ -50,6 +50,34 @@ func TestRestoreDoesNotGoBackBehindAnEarlierRestore(t *testing.T) {
 	}
 }
 
+func TestIndexRisesWithEachRestoreOfASnapshotWithoutV2Data(t *testing.T) {
+	for name, flags := range map[string]string{
+		"by default":        "",
+		"by a small jump":   "--bump-index 1000",
+		"beside a revision": "--bump-revision 1000 --mark-compacted",
+		"without any jump":  "--bump-index 0",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := server.Start(t, server.Options{})
+			var token uint64
+			for range 2 {
+				clitest.Run(t, s, "set --v3 /a 1")
+				file, newDisk := saved(t, s), newPath(t)
+				s.Kill()
+				pando(t, append([]string{"restore", file, "--data-dir", newDisk}, strings.Fields(flags)...)...)
+				s = server.Start(t, server.Options{Dir: newDisk})
+				next := server.Put(t, s.Endpoint, "/lock", "held").Node.ModifiedIndex
+				if next <= token {
+					t.Errorf("index %d follows index %d", next, token)
+				}
+				token = next
+				clitest.Run(t, s, "rm /lock")
+			}
+		})
+	}
+}
+
 // These are the flags of the manual's restore for Kubernetes.
 func TestRestoreOfOnlyV3CanBeRepeatedWithARaisedRevision(t *testing.T) {
 	t.Parallel()

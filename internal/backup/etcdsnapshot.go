@@ -20,8 +20,8 @@ import (
 	"pando/store/compat"
 )
 
-// A file of `etcdctl snapshot save` is a bbolt database and its SHA-256. If Pando had v2 data, the v2
-// half lies between the two, as a snapshot.Appendix.
+// A file of `etcdctl snapshot save` is a bbolt database and its SHA-256. Between the two, Pando puts
+// the v2 half as a snapshot.Appendix, or only a snapshot.IndexNote.
 const (
 	boltMagic       = 0xED0CDAED
 	boltMagicOffset = 16
@@ -153,6 +153,11 @@ func (r *Restore) readEtcds(file *os.File, size int64, s *store.Store) (source, 
 		return source{}, err
 	}
 	if half == nil {
+		index, err := snapshot.NotedIndex(file, found.Bytes)
+		if err != nil {
+			return source{}, err
+		}
+		s.BeginAfter(index)
 		m := makeV2Half(s, found)
 		r.warnOfMissingV2(leftOut, found.AuthEnabled)
 		return source{meta: m, database: copyDatabase(file.Name(), found.Bytes, m), ofEtcdctl: true, lacksV2: true}, nil

@@ -29,7 +29,7 @@ const quorumPatience = 2 * time.Second
 // tooSlow is the reason that the log gives for disconnecting a slow reader.
 const tooSlow = "it reads a snapshot too slowly"
 
-// Snapshot sends the database, then the v2 half as an appendix if that half has data, and then the
+// Snapshot sends the database, then the v2 half if it has data or else only its index, and then the
 // SHA-256 of both. Without a quorum it sends what this member has: that is when a snapshot is needed most.
 func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	ctx := stream.Context()
@@ -41,7 +41,7 @@ func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	}
 	account := grpcserver.CallOf(ctx).Account()
 	to := &blobs{stream: stream, guard: m.options.Guard, account: account, sum: sha256.New()}
-	send := m.sendDatabase
+	send := m.sendDatabaseAndIndex
 	switch v := m.view(); {
 	case hasV2Data(v) && !m.hidesV2(ctx):
 		send = m.sendBoth
@@ -64,6 +64,16 @@ func (m *maintenanceServer) sendDatabase(to *blobs) error {
 		return err
 	}
 	return m.sendPages(to, pages)
+}
+
+// sendDatabaseAndIndex sends the database, and the note of the v2 index.
+func (m *maintenanceServer) sendDatabaseAndIndex(to *blobs) error {
+	to.left = snapshot.Sector
+	if err := m.sendDatabase(to); err != nil {
+		return err
+	}
+	_, err := to.Write(snapshot.IndexNote(m.view().Index))
+	return err
 }
 
 // sendPages sends the pages of a database, and closes them.
