@@ -97,7 +97,7 @@ func (v Visitor) inspectEtcds(name string, r io.Reader, size int64) (*Contents, 
 	if err != nil {
 		return nil, err
 	}
-	c := &Contents{Bytes: size, V3Bytes: end, NoHash: end == size}
+	c := &Contents{Bytes: size, NoHash: end == size}
 	if err := v.survey(c, name); err != nil {
 		return c, err
 	}
@@ -105,13 +105,14 @@ func (v Visitor) inspectEtcds(name string, r io.Reader, size int64) (*Contents, 
 		if err := checkPadding(file, end); err != nil {
 			return err
 		}
+		c.V3Bytes = c.V3.Bytes
 		half, leftOut, err := v2Half(file, size, end, *c.V3)
 		if half == nil {
 			c.V2LeftOut = leftOut
 			return err
 		}
 		tree, err := v.scan(half, half.Size())
-		c.Meta, c.Index, c.Keys, c.V3Bytes = tree.Meta, tree.Index, tree.Keys, c.V3.Bytes
+		c.Meta, c.Index, c.Keys = tree.Meta, tree.Index, tree.Keys
 		return err
 	})
 }

@@ -215,9 +215,9 @@ func (s *backupSite) checkCounts(source []string, want holdings) {
 	var status struct{ Revision, TotalKey, TotalSize int }
 	out = must.Output(t, server.Etcdctl(t, "snapshot", "status", "-w", "json", source[0]))
 	must.Succeed(t, json.Unmarshal([]byte(out), &status))
-	const hashSize = 32 // etcd does not count the hash
+	const behindDatabase = 512 + 32 // as in etcd, the size of a file without v2 data is that of its database
 	size, keys := len(must.Read(t, source[0])), len(want.v2Keys)+len(want.v3Keys)
-	if status.TotalKey < keys || (status.TotalSize != size && status.TotalSize != size-hashSize) {
+	if status.TotalKey < keys || (status.TotalSize != size && status.TotalSize != size-behindDatabase) {
 		t.Errorf("snapshot status says %s of %d keys in %d bytes", out, keys, size)
 	}
 }
