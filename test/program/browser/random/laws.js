@@ -16,6 +16,7 @@ class Laws {
   /** @type {Set<string | undefined>} */ secrets = new Set(); // texts that were typed, and never stored
   /** @type {Map<string, string>} */ tokens = new Map();
   /** @type {Set<string>} */ touched = new Set(); // each user with each key that they have written
+  /** @type {Set<string | undefined>} */ ownIndexes = new Set(); // of the page's writes in v2
 
   /** @param {unknown} holds @param {string} fault */
   demand(holds, fault) {
@@ -59,8 +60,17 @@ class Laws {
       for (const key of keys) this.order?.written.delete(key); // a save is repeated if only the key's lease has changed
       return;
     }
+    if (keys.length) this.ownIndexes.add(/"modifiedIndex":(\d+)/.exec(success)?.[1]);
     this.secrets.delete(value);
     this.drafts = this.drafts.filter(({ text }) => text !== value);
+  }
+
+  // refused allows a write again if it lost only to the page's own change, such as a new TTL that arrived late.
+  /** @param {import('./line.js').Write} write @param {string} error */
+  refused({ keys }, error) {
+    const current = /"cause":"\[\d+ != (\d+)\]"/.exec(error)?.[1];
+    if (!current || !this.ownIndexes.has(current)) return;
+    for (const key of keys) this.order?.written.delete(key);
   }
 
   /** @param {string} key */

@@ -67,6 +67,7 @@ class Line {
     const text = await this.clock.stopFor(response.text());
     if (!url.includes('/ui/')) this.log(`  ${options.method ?? 'GET'} ${url} ${options.body ?? ''}`.slice(0, 130) + ` ${response.status} ${fate || ''}`);
     this.laws.answered(url, options, write, response.ok ? text : '');
+    if (!response.ok) this.laws.refused(write, text);
     await this.delay();
     if (fate === 'unanswered') throw new TypeError('Failed to fetch');
     if (fate === 'timed out') return new Response('<html>', { status: 504 });
