@@ -156,6 +156,10 @@ func (h *history) restoreEachSide() {
 		server.Eventually(h, "the commands agree with the source before a restore", h.check)
 		s.Restore(backup)
 	}
+	// A mirror that is still comparing would take the next removals for losses of the restore. It copies a
+	// later key only when it has finished.
+	server.Eventually(h, "the commands agree with the source after a restore", h.check)
+	must.Succeed(h, h.source.put(h.v3, dir+"/compared", ""))
 }
 
 func (h *history) paused(meanwhile func()) {
