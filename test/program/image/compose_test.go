@@ -31,7 +31,7 @@ func serveCompose(t *testing.T, services ...string) {
 		if t.Failed() {
 			t.Log(sh.Try("podman logs --names --tail 30 $(podman ps --all --quiet) 2>&1"))
 		}
-		sh.Must(t, `docker-compose --profile secure down; test -z "$(podman ps --all --quiet)"`)
+		sh.Must(t, `docker-compose --profile secure down --volumes; test -z "$(podman ps --all --quiet)"`)
 	})
 }
 
