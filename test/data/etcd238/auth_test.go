@@ -108,6 +108,13 @@ func randomAuth(random *rand.Rand) authRequest {
 	return r
 }
 
+// differsOnPurpose reports whether docs/reference/compatibility.md may give the request another answer than
+// etcd's: the final slash of a directory is optional, and guest's right to one path allows no recursive request.
+func (r authRequest) differsOnPurpose() bool {
+	return strings.HasPrefix(r.path, "/v2/keys?") || strings.HasPrefix(r.path, "/v2/keys/d?recursive") ||
+		r.login == "" && strings.HasPrefix(r.path, "/v2/keys/a?recursive")
+}
+
 // send returns status, the headers that count, and the body.
 func (r authRequest) send(t *testing.T, endpoint string) string {
 	t.Helper()
@@ -148,6 +155,9 @@ func TestAuthAnswers(t *testing.T) {
 	var before []string
 	for range 300 {
 		r := randomAuth(random)
+		if r.differsOnPurpose() {
+			continue
+		}
 		before = append(before, r.String())
 		if got, want := r.send(t, a.Endpoint), r.send(t, b.Endpoint); got != want {
 			t.Fatalf("behind\n  %s\netcd %s\nPando %s", strings.Join(before[max(0, len(before)-12):], "\n  "), want, got)
