@@ -29,8 +29,9 @@ const quorumPatience = 2 * time.Second
 // tooSlow is the reason that the log gives for disconnecting a slow reader.
 const tooSlow = "it reads a snapshot too slowly"
 
-// Snapshot sends the database, then the v2 half if it has data or else only its index, and then the
-// SHA-256 of both. Without a quorum it sends what this member has: that is when a snapshot is needed most.
+// Snapshot sends the database, then the v2 half, and then the SHA-256 of both. If that half has no data,
+// or is hidden from the caller, only its index is sent.
+// Without a quorum it sends what this member has: that is when a snapshot is needed most.
 func (m *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	ctx := stream.Context()
 	if err := m.member.AwaitV3(ctx); err != nil {

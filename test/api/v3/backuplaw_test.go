@@ -215,7 +215,7 @@ func (s *backupSite) checkCounts(source []string, want holdings) {
 	var status struct{ Revision, TotalKey, TotalSize int }
 	out = must.Output(t, server.Etcdctl(t, "snapshot", "status", "-w", "json", source[0]))
 	must.Succeed(t, json.Unmarshal([]byte(out), &status))
-	const behindDatabase = 512 + 32 // as in etcd, the size of a file without v2 data is that of its database
+	const behindDatabase = 512 + 32 // the index note and the hash, which the size of a file without v2 data leaves out
 	size, keys := len(must.Read(t, source[0])), len(want.v2Keys)+len(want.v3Keys)
 	if status.TotalKey < keys || (status.TotalSize != size && status.TotalSize != size-behindDatabase) {
 		t.Errorf("snapshot status says %s of %d keys in %d bytes", out, keys, size)

@@ -156,8 +156,8 @@ func (h *history) restoreEachSide() {
 		server.Eventually(h, "the commands agree with the source before a restore", h.check)
 		s.Restore(backup)
 	}
-	// A mirror that is still comparing would take the next removals for losses of the restore. It copies a
-	// later key only when it has finished.
+	// The next check waits for one more key, which a mirror copies only when it has compared both sides. Until
+	// then it would take the next removals for losses of the restore.
 	server.Eventually(h, "the commands agree with the source after a restore", h.check)
 	must.Succeed(h, h.source.put(h.v3, dir+"/compared", ""))
 }
