@@ -72,8 +72,9 @@ func (p *Space) DropHistory(ctx context.Context, compact func(revision int64) bo
 	}
 }
 
-// freeLingering compacts one more revision if the last compaction has ended at a large deletion, and
-// new keys would soon get the room that the deleted keys still take.
+// freeLingering compacts the older half of the history if the last compaction has ended at a large
+// deletion, and new keys would soon get the room that the deleted keys still take. One more revision
+// would do, but after many deletions a slower member could not keep up with a compaction for each.
 func (p *Space) freeLingering(c *compactor) {
 	lingering := p.index.Load().lingering.Load()
 	if lingering <= p.account.Memory()/32 {
@@ -86,8 +87,8 @@ func (p *Space) freeLingering(c *compactor) {
 	if p.disk.Paused() != nil || p.compacting() {
 		return
 	}
-	if next := p.keys().FirstRev() + 1; next <= p.keys().Rev() {
-		c.compact(next)
+	if first, latest := p.keys().FirstRev(), p.keys().Rev(); first < latest {
+		c.compact(middle(first, latest))
 	}
 }
 

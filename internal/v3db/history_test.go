@@ -331,9 +331,34 @@ func TestACompactionAtALargeDeletionIsFollowedByAnother(t *testing.T) {
 				d.space.MakeRoom(d.space.compacting) // waits for the compaction
 				d.space.freeLingering(compactor)
 			}
-			if len(d.compactions) != c.want || d.kv.FirstRev() > d.compactions[0]+1 {
-				t.Errorf("compactions at %v, want %d in a row", d.compactions, c.want)
+			if len(d.compactions) != c.want || d.kv.FirstRev() > middle(d.compactions[0], d.kv.Rev()) {
+				t.Errorf("compactions at %v, want %d that leave half of the history", d.compactions, c.want)
 			}
 		})
+	}
+}
+
+// Each compaction passes over all keys. A slower member would queue one for each deletion, and take new
+// keys meanwhile until it is killed.
+func TestManyLargeDeletionsNeedFewCompactions(t *testing.T) {
+	const deletions = 16
+	d := newTight(t, 4<<20, 0)
+	compactor := d.space.compactor.Load()
+	for n := range 2 * deletions {
+		for part := range 3 {
+			mustApply(t, d.Database, putting(fmt.Sprintf("%02d/%d%s", n, part, longName), ""))
+		}
+	}
+	first := d.kv.Rev() + 1
+	for n := range deletions {
+		mustApply(t, d.Database, deleting(fmt.Sprintf("%02d", n), fmt.Sprintf("%02d", n+1)))
+	}
+	compactor.compact(first)
+	for range deletions {
+		d.space.MakeRoom(d.space.compacting) // waits for the compaction
+		d.space.freeLingering(compactor)
+	}
+	if len(d.compactions) > 5 || d.kv.FirstRev() != d.kv.Rev() {
+		t.Errorf("compactions at %v, want at most 5 up to %d", d.compactions, d.kv.Rev())
 	}
 }
