@@ -78,6 +78,25 @@ func TestIndexRisesWithEachRestoreOfASnapshotWithoutV2Data(t *testing.T) {
 	}
 }
 
+func TestARaisedRevisionAlsoRaisesTheIndexOfASnapshotWithoutV2Data(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	clitest.Run(t, s, "set --v3 /a 1")
+	file := saved(t, s)
+	var token uint64
+	for _, jump := range []string{"1000", "200000000", "1000000000"} {
+		s.Kill()
+		newDisk := newPath(t)
+		pando(t, "restore", file, "--data-dir", newDisk, "--bump-revision", jump, "--mark-compacted")
+		s = server.Start(t, server.Options{Dir: newDisk})
+		next := server.Put(t, s.Endpoint, "/lock", "held").Node.ModifiedIndex
+		if next <= token {
+			t.Errorf("after a jump of %s, index %d follows index %d", jump, next, token)
+		}
+		token = next
+	}
+}
+
 // These are the flags of the manual's restore for Kubernetes.
 func TestRestoreOfOnlyV3CanBeRepeatedWithARaisedRevision(t *testing.T) {
 	t.Parallel()
