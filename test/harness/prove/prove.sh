@@ -35,7 +35,7 @@ done
 inputs() {
 	local folder=${1%% *}
 	case $folder in
-	lint) git ls-files --stage ':!*.md' ;;
+	lint | test-ports) git ls-files --stage ':!*.md' ;;
 	test-race) git ls-files --stage ':!*.md' ':!test' ;;
 	test-race-server) git ls-files --stage test/api test/conformance test/tour ;;
 	test-simulation) git ls-files --stage raft ;;
@@ -43,9 +43,11 @@ inputs() {
 	fuzz) git grep -l '^func Fuzz' -- '*_test.go' | xargs -r dirname | xargs -r git ls-files --stage ;;
 	test-*) inputs "test/program/${folder#test-}" ;;
 	*)
-		# A folder that reads other folders or the manual depends on every file.
-		if git grep --quiet -E '"\.\.[/"]|/manual|harness/generated' -- "$folder"; then folder=.; fi
+		# A folder that reads other folders or the manual depends on every file, and on other tests if it names any.
 		git ls-files --stage "$folder"
+		git grep --quiet -E '"\.\.[/"]|/manual|harness/generated' -- "$folder" || return 0
+		git ls-files --stage ':!*_test.go'
+		if git grep --quiet -F _test.go -- "$folder"; then git ls-files --stage '*_test.go'; fi
 		;;
 	esac
 }

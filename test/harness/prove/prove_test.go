@@ -37,6 +37,7 @@ func newProject(t *testing.T) project {
 	p.write("job", standIn)
 	p.write("Makefile", "Makefile: ;\n%:\n\t@sh job $@\n")
 	p.write("test/manual/manual_test.go", `// reads "../../README.md"`)
+	p.write("test/source/source_test.go", `// reads each *_test.go in "../.."`)
 	p.write("parse/fuzz_test.go", "func FuzzMain")
 	p.change("main.go", "README.md", "test/a/a_test.go", "test/b/b_test.go")
 	p.write("test/harness/server/release.go", p.git("rev-parse", "HEAD"))
@@ -105,9 +106,9 @@ func TestOnlyWhatAChangeCanAffectRunsAgain(t *testing.T) {
 	p.expect(p.prove(0, "test/b +passed at "+first))
 
 	p.change("README.md")
-	p.expect(p.prove(0, "test/b +passed at "+first), "./test/manual")
+	p.expect(p.prove(0, "test/b +passed at "+first), "./test/manual", "./test/source")
 	second := p.change("test/a/a_test.go")
-	p.expect(p.prove(0, "test/a +passed at "+second), "./test/a", "./test/manual", "lint", "test-last-release")
+	p.expect(p.prove(0, "test/a +passed at "+second), "./test/a", "./test/source", "lint", "test-last-release", "test-ports")
 	p.change("main.go")
 	p.expect(p.prove(0, "test-mutants +passed at "+first), slices.DeleteFunc(all, func(job string) bool { return job == "test-mutants" })...)
 
