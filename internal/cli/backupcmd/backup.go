@@ -228,7 +228,7 @@ func Restore(f *flags.Set) session.Action {
 	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false, "Take a database without a hash, such as member/snap/db, or one with damaged values.")
 	f.Uint64Var(&r.Bump, "bump-index", 0, "Let all indexes and the v3 revision jump ahead by `N`, so that clients read again. "+
 		fmt.Sprintf("Default: %d.", backups.DefaultBump))
-	f.Uint64Var(&r.BumpRevision, "bump-revision", 0, "Let the v3 revision alone jump ahead by `N`. As in etcdutl, it needs --mark-compacted.")
+	f.Uint64Var(&r.BumpRevision, "bump-revision", 0, "Let the v3 revision jump ahead by `N`. As in etcdutl, it needs --mark-compacted.")
 	f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Count all revisions before the jump as compacted: watches from there read again.")
 	return func(ctx context.Context, s *session.Session, words []string) error {
 		if len(words) != 1 || r.DataDir == "" {
