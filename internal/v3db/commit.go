@@ -16,9 +16,7 @@ import (
 // commits. write uses d.entry, and reports whether the entry has changed the v2 side, too. etcd's
 // code panics at what it cannot carry out; that becomes the error.
 func (d *Database) carryOut(index, term uint64, need cost, write func() (shared bool)) (err error) {
-	if need.work > 0 {
-		d.space.awaitQueuedCompaction(d.stop)
-	}
+	d.space.awaitQueuedCompaction(need, d.stop)
 	if err := d.awaitRoom(need); err != nil {
 		return err
 	}

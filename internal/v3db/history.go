@@ -81,10 +81,7 @@ func (p *Space) freeLingering(c *compactor) {
 		return
 	}
 	used, bound := p.account.Usage()
-	if float64(used+lingering) <= crowded*float64(bound) {
-		return
-	}
-	if p.disk.Paused() != nil || p.compacting() {
+	if float64(used+lingering) <= crowded*float64(bound) || p.disk.Paused() != nil || p.compacting() {
 		return
 	}
 	if first, latest := p.keys().FirstRev(), p.keys().Rev(); first < latest {
@@ -147,12 +144,14 @@ func middle(first, latest int64) int64 { return latest - (latest-first)/2 }
 // compacting reports whether a compaction is still removing records.
 func (p *Space) compacting() bool { return p.keys().FirstRev() > p.index.Load().finished.Load() }
 
-// awaitQueuedCompaction delays a deletion from the log while this member is short of memory, and its
+// awaitQueuedCompaction delays a bulk write from the log while this member is short of memory, and its
 // latest compaction has not begun. The proposer has waited only for its own compaction, and a member
 // that is short of memory compacts slowly. One such delay times out no write behind it.
-func (p *Space) awaitQueuedCompaction(stop <-chan struct{}) {
+func (p *Space) awaitQueuedCompaction(need cost, stop <-chan struct{}) {
+	overLimit := (need.index > usualIndex || need.work > usualEnd) && p.account.OverLimit() // the count omits gaps in the heap
+	overdrawn := func() bool { return need.work > 0 && p.account.Overdrawn(p.lastMemory()) }
 	end := time.Now().Add(p.patience / 2)
-	for p.account.Overdrawn(p.lastMemory()) && p.keys().FirstRev() > p.index.Load().begun.Load() {
+	for (overLimit || overdrawn()) && p.keys().FirstRev() > p.index.Load().begun.Load() {
 		if wait.Closed(stop) || time.Now().After(end) {
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -306,6 +307,38 @@ func TestOnlyAFullMemberAwaitsAQueuedCompaction(t *testing.T) {
 		}
 		mustApply(t, d.Database, deleting("00510", "00520"))
 	}
+}
+
+// A member that is above its limit can have room in its account, because deleted keys leave gaps in the heap.
+func TestOnlyAMemberAboveItsMemoryLimitDelaysABulkPutForAQueuedCompaction(t *testing.T) {
+	d := newTight(t, 1<<20, 0)
+	bulk := putting(longName+longName, "")
+	limitMemory := func(bytes int64) {
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(bytes))
+		d.AwaitCollection(1 << 20)
+	}
+	mustApply(t, d.Database, putting("a", ""))
+	d.compactAll()
+
+	limitMemory(1 << 20)
+	mustApply(t, d.Database, bulk) // with an hour of patience, the test hangs if a put waits
+
+	d.space.index.Load().begun.Store(0) // as if the compaction still waited for an earlier one
+	for n := range 100 {
+		mustApply(t, d.Database, putting(fmt.Sprint("ordinary/", n), ""))
+	}
+	mustApply(t, d.Database, deleting("ordinary/", "ordinary0"))
+
+	d.space.patience = 600 * time.Millisecond
+	began := time.Now()
+	mustApply(t, d.Database, bulk)
+	if time.Since(began) < d.space.patience/2 {
+		t.Error("the put has not waited")
+	}
+
+	d.space.patience = time.Hour
+	limitMemory(1 << 40)
+	mustApply(t, d.Database, bulk)
 }
 
 // mvcc keeps the keys that the compacted revision itself has deleted.

@@ -20,6 +20,7 @@ const (
 // garbage is the state of AwaitCollection.
 type garbage struct {
 	work atomic.Int64 // the bytes of the callers since the last look
+	over atomic.Bool  // see OverLimit
 
 	mu    sync.Mutex // held during a look and its collection
 	floor int64      // the least memory that the process has held since the last forced collection
@@ -46,7 +47,11 @@ func (a *Account) AwaitCollection(bytes int) {
 		debug.FreeOSMemory()
 		g.floor = heldMemory()
 	}
+	g.over.Store(g.floor > limit)
 }
+
+// OverLimit reports whether the process has stayed above its memory limit since a forced collection.
+func (a *Account) OverLimit() bool { return a.garbage.over.Load() }
 
 // heldMemory is what Go compares with its memory limit.
 func heldMemory() int64 {

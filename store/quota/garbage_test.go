@@ -28,6 +28,9 @@ func TestOnlyAProcessThatOutgrowsItsMachineCollects(t *testing.T) {
 		if got := forcedCollections() > before; got != c.want {
 			t.Errorf("%s: collected: %t, want %t", c.name, got, c.want)
 		}
+		if got := a.OverLimit(); got != c.want {
+			t.Errorf("%s: over the limit: %t, want %t", c.name, got, c.want)
+		}
 	}
 }
 
