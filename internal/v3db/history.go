@@ -144,11 +144,11 @@ func middle(first, latest int64) int64 { return latest - (latest-first)/2 }
 // compacting reports whether a compaction is still removing records.
 func (p *Space) compacting() bool { return p.keys().FirstRev() > p.index.Load().finished.Load() }
 
-// awaitQueuedCompaction delays a bulk write from the log while this member is short of memory, and its
-// latest compaction has not begun. The proposer has waited only for its own compaction, and a member
-// that is short of memory compacts slowly. One such delay times out no write behind it.
+// awaitQueuedCompaction delays an entry until the latest compaction begins, because the proposer has waited
+// only for its own. A deletion waits if the account is overdrawn. A bulk write waits if the process is over
+// its limit, because the account omits gaps in the heap. Two delays in a row can time out later writes.
 func (p *Space) awaitQueuedCompaction(need cost, stop <-chan struct{}) {
-	overLimit := (need.index > usualIndex || need.work > usualEnd) && p.account.OverLimit() // the count omits gaps in the heap
+	overLimit := (need.index > usualIndex || need.work > usualEnd) && p.account.OverLimit()
 	overdrawn := func() bool { return need.work > 0 && p.account.Overdrawn(p.lastMemory()) }
 	end := time.Now().Add(p.patience / 2)
 	for (overLimit || overdrawn()) && p.keys().FirstRev() > p.index.Load().begun.Load() {
